@@ -35,7 +35,7 @@ function flagGroups(flags) {
   return [
     ...sections,
     ...byReason('Accepted without effect', flags, 'inert'),
-    ...byReason('Refused', refused, 'unbuilt'),
+    ...byReason('Rejected', refused, 'unbuilt'),
   ].join('\n\n');
 }
 

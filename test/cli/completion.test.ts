@@ -62,7 +62,7 @@ describe('completion in bash', skipFor(missing), () => {
       'lease  (Lease related commands. Use `keelctl lease --help` to see subcommands)',
       'limit  (Slows down or cuts off a user or an address. Use `keelctl limit --help` to see subcommands)',
       'lock   (Acquires a named lock)',
-      'ls     (Lists the keys and folders one level below a prefix)',
+      'ls     (Lists the keys and directories one level below a prefix)',
     ]));
   test('lists several candidates without descriptions', () =>
     expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'limit', 'lock', 'ls']));

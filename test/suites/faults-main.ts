@@ -22,9 +22,9 @@ const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S]
   --seed S        the same seed draws the same runs, on any number of cores; default: a new one
   --cores N       number of threads; default: one for each core, up to ${DEFAULT_CORES_MAX}
   --only A,B      only these layers: ${LAYER_NAMES.join(', ')}; default: all
-  --kinds A,B     only clusters, with these kinds of faults; default: all
-  --mutant NAME   put a known bug back, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
-  --plain         look for a bug of the client with all programs and faults, not only those that show it soonest
+  --kinds A,B     run only the layer "clusters", with these kinds of faults; default: all
+  --mutant NAME   plant a known bug, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
+  --plain         with a --mutant of the client: use all programs and faults, not only those that show it soonest
 `;
 
 function parse() {

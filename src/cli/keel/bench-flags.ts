@@ -24,7 +24,7 @@ const COMMON_FLAGS = [
     ...textFlag('work', 'WORK', 'puts, kubernetes for the traffic of its API servers, or ordinary. Default puts'),
     choices: ['puts', 'kubernetes', 'ordinary'],
   },
-  textFlag('rate', 'N', 'measured writes per second, at random moments. Default: as many as the members take'),
+  textFlag('rate', 'N', 'measured writes per second, at random moments. Default: as many as the members can handle'),
   textFlag(
     'clients',
     'N',
@@ -33,7 +33,7 @@ const COMMON_FLAGS = [
   textFlag('members', 'N', 'the number of members. Default 3'),
   boolFlag('tls', 'clients and peers of the members use TLS, with certificates on both sides'),
   textFlag('etcd', 'PATH', 'run members of this etcd beside them, and compare the two with confidence intervals'),
-  textFlag('dir', 'FOLDER', "for the members' data: the disk that is measured. Default: the one for temporary files"),
+  textFlag('dir', 'DIR', "directory for the members' data, on the disk to measure. Default: the temp directory"),
   formatFlag('print the results as simple or json'),
   textFlag('report', 'FILE.html', 'also write them as a page with charts'),
   textFlag('baseline', 'FILE.json', 'show the --json of an earlier run beside them'),

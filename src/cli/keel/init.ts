@@ -37,7 +37,7 @@ const USAGE = `Usage:
 
   keel init DIR NAME=HOST... [flags]
 
-Writes a cluster with TLS and users into the new folder DIR, and prints the commands that start it under systemd. HOST is the
+Writes a cluster with TLS and users into the new directory DIR, and prints the commands that start it under systemd. HOST is the
 DNS name or IP address at which clients and members reach a machine. Only --check contacts the machines.
 
   keel init prod a=10.0.0.1 b=10.0.0.2 c=10.0.0.3 --backup-url s3://backups/prod
@@ -47,7 +47,7 @@ DNS name or IP address at which clients and members reach a machine. Only --chec
   keel init prod --user shop     issue a user's certificate
   keel init prod --renew         renew all certificates
   keel init prod --replace-ca 1  begin to replace the CAs, also if operator/ is lost
-  keel init prod --check         compare the folder with the running cluster
+  keel init prod --check         compare the directory with the running cluster
   keel init prod                 print the commands that install all machines
 
 Only --replace-ca replaces a CA or a private key. A later run keeps your edits of keel.yaml and keel.service.

@@ -46,7 +46,7 @@ const OWN_FLAGS: readonly FlagSpec[] = [
   flag('peer-cert-file', 'string', '', "certificate of the learner's peer port, for this machine's address"),
   flag('peer-key-file', 'string', '', 'key of that certificate'),
   flag('peer-trusted-ca-file', 'string', '', "CA of the members' peer certificates"),
-  flag('peer-client-cert-file', 'string', '', 'certificate for calls to the members (default: --peer-cert-file)'),
+  flag('peer-client-cert-file', 'string', '', 'certificate for connections to the members (default: --peer-cert-file)'),
   flag('peer-client-key-file', 'string', '', 'key of that certificate'),
   flag('peer-auto-tls', 'bool', 'false', 'generate the peer certificate, for a cluster that does so too'),
   flag('peer-skip-client-san-verification', 'bool', 'false', "do not compare a member's certificate with its address"),
@@ -64,7 +64,7 @@ Tries Keel on the data of a running etcd 3.5 to 3.7. It checks the cluster, and 
 learner that serves no client, and keeps comparing its hash with etcd's. At Ctrl-C it leaves, deletes its copy, and prints a report.
 After a kill, run the same command again: it removes what was left.
 
-It leaves early if etcd nears its quota, or if etcd's delays near --command-timeout.
+It leaves early if etcd nears its quota, or if etcd's latency nears --command-timeout.
 
 The exit status is 0 if the learner kept up and all hashes agreed, 1 if any differed, and 2 if the trial failed or is inconclusive.
 

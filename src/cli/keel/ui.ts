@@ -19,7 +19,7 @@ Each URL is the client URL of a member. Default: http://127.0.0.1:2379
 
 ${flagsHelp(UI_FLAGS)}
 
-The browser calls the members itself. Over https it must trust their authority, and so must this program
+The browser sends its requests directly to the members. Over https it must trust their CA, and so must this program
 (NODE_EXTRA_CA_CERTS=ca.pem). Members that require a client certificate cannot be shown.
 
 A member of Keel serves the web UI itself, at /ui/.

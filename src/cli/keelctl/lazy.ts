@@ -21,8 +21,8 @@ export async function keyCandidates(context: Context, word: string): Promise<Can
 export const LS: Command = {
   name: 'ls',
   use: 'ls [prefix]',
-  short: 'Lists the keys and folders one level below a prefix',
-  long: 'A folder is the part of a key up to its next slash, and is shown with its number of keys. No values are read.',
+  short: 'Lists the keys and directories one level below a prefix',
+  long: 'A directory is the part of a key up to its next slash, and is shown with its number of keys. No values are read.',
   isOwn: true,
   candidates: keyCandidates,
   run: lazy(async () => (await import('./ls/run.js')).runLs),
@@ -98,7 +98,7 @@ export const USAGE: Command = {
   long: 'Reads all keys below the prefix and their history since the last compaction, and groups them at their slashes.',
   isOwn: true,
   flags: [
-    flag('depth', 'int', '1', 'Number of path segments behind the prefix by which keys are grouped'),
+    flag('depth', 'int', '1', 'Number of path segments after the prefix by which keys are grouped'),
     flag('limit', 'int', '20', 'Number of prefixes to list; the others are summed up in one line'),
   ],
   candidates: keyCandidates,
@@ -108,13 +108,13 @@ export const USAGE: Command = {
 export const TOP: Command = {
   name: 'top',
   use: 'top [options]',
-  short: 'Shows the clients, users, calls and key prefixes that load the cluster most',
-  long: 'Adds up the last minute of all members. Refreshes on a terminal, and prints once otherwise. Needs Keel, and with authentication the role root.',
+  short: 'Shows the clients, users, requests and key prefixes that load the cluster most',
+  long: 'Adds up the last minute of all members. Refreshes on a terminal, and prints once otherwise. Needs Keel, and the role root if authentication is on.',
   isOwn: true,
   flags: [
     flag('limit', 'int', '5', 'Number of rows in each table; on a terminal, the default is as many as fit'),
     {
-      ...flag('sort', 'string', 'load', `Figure to rank by: ${Object.keys(TOP_SORTS).join(', ')}`),
+      ...flag('sort', 'string', 'load', `Column to sort by: ${Object.keys(TOP_SORTS).join(', ')}`),
       choices: Object.keys(TOP_SORTS),
     },
   ],
@@ -125,14 +125,14 @@ export const LIMIT: Command = {
   name: 'limit',
   use: 'limit <subcommand>',
   short: 'Slows down or cuts off a user or an address',
-  long: 'Acts on all members at once. Needs Keel, and with authentication the role root.',
+  long: 'Acts on all members at once. Needs Keel, and the role root if authentication is on.',
   isOwn: true,
   commands: [
     {
       name: 'set',
       use: 'set [options] <user:NAME=CALLS | address:IP=CALLS>...',
-      short: 'Limits clients to so many calls a second at each member; 0 also ends their streams',
-      long: 'Calls beyond a limit fail with "too many requests". Creating a watch is a call. Lease renewals and health probes pass. A member forgets these limits when it restarts.',
+      short: 'Limits the requests per second of clients at each member; 0 also ends their streams',
+      long: 'Requests beyond a limit are rejected with "too many requests". Creating a watch counts as a request. Lease renewals and health probes are exempt. A member forgets these limits when it restarts.',
       flags: [flag('for', 'duration', '1h', 'Time after which the limits end')],
       run: lazy(async () => (await import('./limit/run.js')).runLimitSet),
     },
@@ -146,7 +146,7 @@ export const LIMIT: Command = {
       name: 'remove',
       use: 'remove <user:NAME | address:IP>...',
       short: 'Removes the limits that were set on clients',
-      long: "A standing limit of a member's --client-limits stays. To lift it for a while, set a higher one.",
+      long: "A permanent limit from a member's --client-limits stays. To lift it for a while, set a higher one.",
       run: lazy(async () => (await import('./limit/run.js')).runLimitRemove),
     },
   ],

@@ -7,7 +7,7 @@ const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
 const PEER_URL = advertisePeerUrls.join();
 
 export const SAVE_FLAGS = [
-  flag('data-dir', 'string', '', 'Required. The data folder of a stopped keel member'),
+  flag('data-dir', 'string', '', 'Required. The data directory of a stopped keel member'),
   flag('skip-damaged', 'bool', 'false', 'Save all that is intact in a damaged store, and list the keys that are lost'),
 ];
 

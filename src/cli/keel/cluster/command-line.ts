@@ -12,7 +12,7 @@ const MEMBERS_MAX = 9;
 /** Each command's arguments, of which those in brackets are optional, and what it does. */
 const OPERATIONS = {
   up: ['', 'start the members of cluster.config.json, which it writes if there is none'],
-  status: ['', "show the leader, each member's lag, and the faults that are on"],
+  status: ['', "show the leader, each member's lag, and the active faults"],
   logs: ['[NAME]', 'show the output of a detached cluster, or of one of its members'],
   stop: ['[NAME]', 'stop the cluster, or one member'],
   restart: ['NAME', 'stop one member if it is running, and start it with the flags that the file has now'],
@@ -23,7 +23,7 @@ const OPERATIONS = {
 const FAULTS = {
   kill: ['A', 'kill -9 a member'],
   pause: ['A', 'freeze its process'],
-  resume: ['[A]', 'let it go on; without A, resume all paused members'],
+  resume: ['[A]', 'resume a paused member; without A, resume all paused members'],
   cut: ['A [B]', 'silently drop its traffic with all other members, or with B'],
   slow: ['A', 'delay its links to the other members, or its disk'],
   heal: ['', 'end all pauses, cuts and delays'],
@@ -43,7 +43,7 @@ const FLAGS = [
   only(['up'], boolFlag('tls', 'TLS and client certificates on all ports; the cluster keeps them from then on')),
   only(['up'], boolFlag('kube', `a Kubernetes API on the cluster too, with ${KUBE_NODES} simulated nodes`)),
   only(['status'], formatFlag('print simple or json')),
-  only(['logs'], boolFlag('follow', 'go on until the cluster stops', 'f')),
+  only(['logs'], boolFlag('follow', 'follow the output until the cluster stops', 'f')),
   only(['cut'], boolFlag('one-way', 'A cannot send, but still receives')),
   only(['slow'], textFlag('by', 'DURATION', 'the delay, e.g. 100ms; a link has it in each direction')),
   only(['slow'], boolFlag('disk', "delay each sync of the member's WAL instead of its links")),

@@ -39,7 +39,7 @@ export const FEATURES = group('Features', [
     { option: 'watchProgressNotifyMs' },
     'Interval of progress notifications of watchers.',
   ],
-  ['warning-apply-duration', 'duration', { config: 'warningApplyMs' }, 'Warn of requests whose apply takes longer.'],
+  ['warning-apply-duration', 'duration', { config: 'warningApplyMs' }, 'Log a warning if an apply takes longer.'],
   [
     'bootstrap-defrag-threshold-megabytes',
     'uint',
@@ -51,7 +51,7 @@ export const FEATURES = group('Features', [
     'max-learners',
     'int',
     { config: 'maxLearners' },
-    'Maximum number of learners at a time. That of the leader counts.',
+    'Maximum number of learners at a time. The value of the leader applies.',
   ],
   [
     'downgrade-check-time',
@@ -67,9 +67,9 @@ export const UNSAFE = group('Unsafe feature', [
     'force-new-cluster',
     'bool',
     { config: 'forceNewCluster' },
-    'Force to create a new one-member cluster. Ignored if the last start had this flag too, or if the cluster has a leader. With it, an empty member that lists peers can only join.',
+    'Force to create a new one-member cluster. Ignored if the last start had this flag too, or if the cluster has a leader. With this flag, a member that has no data and lists peers can only join, not bootstrap.',
   ],
-  ['unsafe-no-fsync', 'bool', 'false', 'Disables fsync.', { inert: 'the log is synced all the same' }],
+  ['unsafe-no-fsync', 'bool', 'false', 'Disables fsync.', { inert: 'the log is always synced' }],
 ]);
 
 /** Flags that only Keel has. */
@@ -102,13 +102,13 @@ export const OWN = group('Keel', [
     'stateful-set',
     'bool',
     { config: 'statefulSet' },
-    'With --members-file: the members are the pods of a StatefulSet. If all stop, they wait up to three minutes for the first one to return with a shorter list.',
+    'With --members-file: the members are the pods of a StatefulSet. If all members stop, the one with the lowest name exits, and enough others for a quorum wait up to three minutes for it to return with a shorter list.',
   ],
   [
     'allow-peer-tls-change',
     'bool',
     'false',
-    'With --members-file: let members join and leave while peer TLS is turned on or off. A starting member whose data gives it no https URL then believes peers without TLS. If the flag is not given, --stateful-set allows the changes that need no such trust.',
+    'With --members-file: let members join and leave while peer TLS is turned on or off. A starting member whose data gives it no https URL then trusts peers without TLS. If the flag is not given, --stateful-set allows only the changes that need no such trust.',
   ],
   [
     'backup-url',
@@ -141,7 +141,7 @@ export const OWN = group('Keel', [
     'restore-from',
     'string',
     { config: 'restoreFrom' },
-    'If all members are empty, start the cluster from the backup or the snapshot file at this URL. Needs --members-file or --auto-rejoin. Give all members the same --restore-* flags.',
+    'If no member has data, bootstrap the cluster from the backup or the snapshot file at this URL. Needs --members-file or --auto-rejoin. Give all members the same --restore-* flags.',
   ],
   [
     'restore-time',
@@ -172,20 +172,20 @@ export const OWN = group('Keel', [
     'auto-move-leader',
     'bool',
     { config: 'autoMoveLeader' },
-    'As the leader, hand leadership over to a member that reaches more members, or reaches a quorum much faster.',
+    'As the leader, start a leadership transfer to a member that reaches more members, or reaches a quorum much faster.',
   ],
   [
     'on-disk-damage',
     'string',
     'repair',
-    "On damaged data, 'repair' moves it aside and rebuilds it from the log or the peers; 'stop' changes nothing and ends.",
+    "On damaged data, 'repair' moves it aside and rebuilds it from the log or the peers; 'stop' changes nothing and exits.",
   ],
   [
     'inline-sync',
     'bool',
     'true',
     'Sync the log in the main thread.',
-    { inert: 'a thread of its own always syncs the log' },
+    { inert: 'a dedicated thread always syncs the log' },
   ],
   [
     'memory-budget',
@@ -197,9 +197,9 @@ export const OWN = group('Keel', [
     'cluster-version-max',
     'string',
     '',
-    'Highest cluster version, such as 3.6, so that an etcd of that version can join. A cluster that came from an older etcd rises only by this flag.',
+    'Highest cluster version, such as 3.6, so that an etcd of that version can join. A cluster that came from an older etcd keeps its version until this flag raises it.',
   ],
-  ['client-cert-allowed-cn', 'string', '', 'Comma list of allowed CNs for client cert authentication.'],
+  ['client-cert-allowed-cn', 'string', '', 'Comma-separated CNs that client certificates may have.'],
   [
     'initial-root-password-file',
     'string',
@@ -222,7 +222,7 @@ export const OWN = group('Keel', [
     'client-limits',
     'string',
     '',
-    'Standing limits on clients in calls a second, such as user:ann=100,address:10.0.0.7=0. See keelctl limit.',
+    'Permanent rate limits on clients in requests per second, such as user:ann=100,address:10.0.0.7=0. See keelctl limit.',
     { option: 'clientLimits', repeats: true },
   ],
   [

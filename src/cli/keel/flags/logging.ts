@@ -19,7 +19,7 @@ export const LOGGING = group('Logging', [
     'log-outputs',
     'string',
     'default',
-    "'default' or 'stderr', 'stdout', 'systemd/journal', or a comma list of these and of file paths.",
+    "'default' or 'stderr', 'stdout', 'systemd/journal', or several of these and file paths, separated by commas.",
   ],
   [
     'log-level',
@@ -39,12 +39,12 @@ export const LOGGING = group('Logging', [
     'warning-unary-request-duration',
     'duration',
     { option: 'warningUnaryMs' },
-    'Warn of unary requests that take longer.',
+    'Log a warning if a unary request takes longer than this.',
   ],
 ]);
 
 export const TRACING_FLAGS = group('Distributed tracing', [
-  ['enable-distributed-tracing', 'bool', 'false', 'Send spans of calls to an OpenTelemetry collector.'],
+  ['enable-distributed-tracing', 'bool', 'false', 'Send spans of requests to an OpenTelemetry collector.'],
   [
     'distributed-tracing-address',
     'string',
@@ -62,6 +62,6 @@ export const TRACING_FLAGS = group('Distributed tracing', [
     'distributed-tracing-sampling-rate',
     'int',
     '0',
-    "Calls to sample per million. A call with a trace context follows its caller's decision instead.",
+    "Requests to sample per million. A request with a trace context follows its client's sampling decision instead.",
   ],
 ]);

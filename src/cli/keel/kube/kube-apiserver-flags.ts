@@ -23,7 +23,7 @@ const IGNORED: Table = {
   'there is no insecure port': 'insecure-port',
   'objects are stored as JSON in an etcd v3': 'storage-backend storage-media-type',
   'caches are always on, and size themselves': 'watch-cache? watch-cache-sizes default-watch-cache-size',
-  'endpoints of Services are always called directly': 'enable-aggregator-routing?',
+  'requests always go directly to the endpoints of Services': 'enable-aggregator-routing?',
   'the limits on requests in flight apply instead': 'enable-priority-and-fairness?',
   'the server has fixed timeouts': `request-timeout min-request-timeout kubelet-timeout livez-grace-period
     etcd-healthcheck-timeout etcd-readycheck-timeout storage-initialization-timeout lease-reuse-duration-seconds`,
@@ -34,7 +34,7 @@ const IGNORED: Table = {
   'servers on one store need not know of each other': `apiserver-count peer-ca-file peer-advertise-ip
     peer-advertise-port coordinated-leadership-lease-duration coordinated-leadership-renew-deadline
     coordinated-leadership-retry-period`,
-  'kubelets are called at the port that their Node reports': 'kubelet-port kubelet-read-only-port',
+  'kubelets are reached at the port that their Node reports': 'kubelet-port kubelet-read-only-port',
   'no webhook authenticates or authorizes': `authentication-token-webhook-version authentication-token-webhook-cache-ttl
     authorization-webhook-version authorization-webhook-cache-authorized-ttl
     authorization-webhook-cache-unauthorized-ttl`,

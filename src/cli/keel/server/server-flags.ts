@@ -67,5 +67,5 @@ export function serverUsage(): string {
 /** Returns a note on a flag that works differently in etcd. */
 function noteOn(flag: Flag): string {
   if (flag.inert !== undefined) return ` (Without effect here: ${flag.inert}.)`;
-  return flag.unbuilt === undefined ? '' : ` (Refused: ${flag.unbuilt}.)`;
+  return flag.unbuilt === undefined ? '' : ` (Rejected: ${flag.unbuilt}.)`;
 }

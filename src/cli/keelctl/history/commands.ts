@@ -5,7 +5,7 @@ import type { Command } from '../../common/command.js';
 import { flag } from '../../common/flags.js';
 import { keyCandidates, lazy } from '../lazy.js';
 
-const PREFIX = flag('prefix', 'bool', 'false', 'Take all keys that begin with the key');
+const PREFIX = flag('prefix', 'bool', 'false', 'Select all keys with this prefix');
 const VERBOSE = flag('verbose', 'bool', 'false', 'List every key, however many there are', 'v');
 const SOURCE_FLAGS = [
   flag('snapshot', 'string', '', 'Read the old state from this snapshot file of etcd or Keel'),
@@ -56,9 +56,9 @@ export const DIFF: Command = {
 export const UNDO: Command = {
   name: 'undo',
   use: 'undo [options] (<revision> [key] | <revision>..<revision> [key] | <key> --to <revision> | --continue | --abort)',
-  short: 'Takes back revisions, or puts a key or a prefix back to an earlier state',
-  long: `A..B takes back the revisions after A, up to B. The command prints its plan, and asks before it writes. Keys with leases are left alone.
-A key that has changed after the plan, or after the revisions that are taken back, is a conflict: it is left alone, and the exit status is 1.`,
+  short: 'Reverts revisions, or restores a key or a prefix to an earlier state',
+  long: `A..B reverts the revisions after A, up to B. The command prints its plan, and asks before it writes. Keys with leases are left alone.
+A key that has changed after the plan, or after the revisions that are reverted, is a conflict: it is left alone, and the exit status is 1.`,
   isOwn: true,
   flags: [
     PREFIX,
@@ -66,10 +66,10 @@ A key that has changed after the plan, or after the revisions that are taken bac
       'to',
       'int',
       '0',
-      "Put the keys back to their state at this revision; with --snapshot, the default is the file's newest",
+      "Restore the keys to their state at this revision; with --snapshot, the default is the file's newest",
     ),
-    flag('only-deleted', 'bool', 'false', 'Bring back only deleted keys, and neither overwrite nor delete any key'),
-    flag('all', 'bool', 'false', 'With --only-deleted, take the whole store instead of a key'),
+    flag('only-deleted', 'bool', 'false', 'Restore only deleted keys, and neither overwrite nor delete any key'),
+    flag('all', 'bool', 'false', 'With --only-deleted, select the whole store instead of a key'),
     flag('delete-newer', 'bool', 'false', 'Also delete the keys that the old state does not have'),
     ...SOURCE_FLAGS,
     flag('yes', 'bool', 'false', 'Do not ask for a confirmation', 'y'),

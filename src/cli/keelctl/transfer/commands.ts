@@ -9,11 +9,11 @@ export const EXPORT: Command = {
   name: 'export',
   use: 'export [options] <prefix>',
   short: 'Writes the keys below a prefix as JSON Lines',
-  long: 'All keys are of one revision, and in key order. The prefix "" takes the whole store.',
+  long: 'All keys are of one revision, and in key order. The prefix "" exports the whole store.',
   isOwn: true,
   asksPassword: true,
   flags: [
-    flag('output', 'string', '', 'Write this file, whole or not at all; only its owner can read it', 'o'),
+    flag('output', 'string', '', 'Write this file atomically; only its owner can read it', 'o'),
     flag('rev', 'int', '0', 'Revision to export; the default is the newest'),
     flag('include-leased', 'bool', 'false', 'Also export the keys that have a lease'),
   ],
@@ -26,7 +26,7 @@ export const IMPORT: Command = {
   use: 'import [options] [file]',
   short: 'Puts the keys of a file or of standard input',
   long: `Reads the output of export, of "get -w json" and of "consul kv export", and a flat map in JSON or YAML.
-It checks the whole file first, skips equal keys, and deletes nothing. A file that fits into one transaction is written whole or not at all.`,
+It checks the whole file first, skips equal keys, and deletes nothing. A file that fits into one transaction is imported atomically.`,
   isOwn: true,
   asksPassword: true,
   flags: [
