@@ -7,27 +7,27 @@ const MEANINGS = {
   ERR_COUNT_MISMATCH: 'A semaphore is in use with another count, or its queue has a key that no semaphore wrote.',
   ERR_DATA_LOSS: 'The server reports damaged data.',
   ERR_DEADLINE_EXCEEDED:
-    'No member answered within the timeout. If none was reached, the message ends with the reason.',
+    'No member responded within the timeout. If none was reached, the message ends with the reason.',
   ERR_ELECTION_NOT_LEADER: '`proclaim` was called on an Election that does not lead.',
-  ERR_FAILED_PRECONDITION: 'The server refuses the call in its present state.',
+  ERR_FAILED_PRECONDITION: 'The server rejects the request in its present state.',
   ERR_GUARD_FAILED: 'The `guard` of a write did not hold, so nothing was written.',
-  ERR_INTERNAL: 'The transport failed, or the answer could not be decoded.',
+  ERR_INTERNAL: 'The transport failed, or the response could not be decoded.',
   ERR_INVALID_ARGUMENT: 'An argument or an option is wrong. The message names it.',
   ERR_INVALID_VALUE:
     'A value is not text, is not JSON, does not fit its schema, or would lose fields in an update. For `once`, the key of the job holds other data.',
   ERR_LEASE_LOST: 'A lease was not renewed for its whole TTL.',
   ERR_LOCKED:
     'Somebody else held the lock, or all slots of the semaphore, during all of `waitMs`, or when you called `tryLock`.',
-  ERR_NOT_FOUND: 'The server does not have what the call names.',
+  ERR_NOT_FOUND: 'The server does not have what the request names.',
   ERR_NOT_LOCKED: '`guard` was called on a Mutex that is not locked.',
-  ERR_OUT_OF_RANGE: 'A number in the call is outside the range that the server accepts.',
-  ERR_PERMISSION_DENIED: 'The user lacks the permission for this call.',
+  ERR_OUT_OF_RANGE: 'A number in the request is outside the range that the server accepts.',
+  ERR_PERMISSION_DENIED: 'The user lacks the permission for this request.',
   ERR_RESOURCE_EXHAUSTED:
-    'A request or an answer is larger than its limit, or the server has reached a limit of its own.',
+    'A request or a response is larger than its limit, or the server has reached a limit of its own.',
   ERR_SESSION_EXPIRED: 'The lease of a lock or election is gone, or its session was closed.',
-  ERR_UNAUTHENTICATED: 'Your password function failed, or a proxy refused the credentials.',
+  ERR_UNAUTHENTICATED: 'Your password function failed, or a proxy rejected the credentials.',
   ERR_UNAVAILABLE: 'The connection was lost during a write or a stream, or could not be made for a stream.',
-  ERR_UNIMPLEMENTED: 'The server does not have this call. It may be an older etcd, or no etcd at all.',
+  ERR_UNIMPLEMENTED: 'The server does not implement this method. It may be an older etcd, or no etcd at all.',
   ERR_UNKNOWN: 'No other code fits. Read the message.',
 };
 
@@ -56,7 +56,7 @@ export async function errorsPage() {
   const member = Object.entries(errors.SERVER_STATUS).map(([name, status]) => [code(name), status]);
   const request = [
     ['the metadata `client-api-version` is not UTF-8', errors.RPC_STATUS.invalidClientApiVersion],
-    ["a call of Go's client at a member that is cut off", errors.RPC_STATUS.sentAway],
+    ["a request from Go's client to a member that is cut off", errors.RPC_STATUS.sentAway],
     ['any request at a member that has diverged', errors.RPC_STATUS.diverged],
     ['an unknown health service', errors.RPC_STATUS.unknownHealthService],
     ['no message', errors.NO_MESSAGE],

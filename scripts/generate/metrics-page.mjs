@@ -16,15 +16,14 @@ const NOTES = {
   etcd_mvcc_db_total_size_in_bytes:
     "The size that etcd's file would have: the highest size in use since the last `defrag`.",
   keel_eventloop_lag_seconds: '`quantile="1"` is the longest.',
-  etcd_server_read_indexes_failed_total:
-    'Changes of the leader while reads waited for it. Keel tries those reads again.',
+  etcd_server_read_indexes_failed_total: 'Leader changes while reads waited for the leader. Keel retries those reads.',
   etcd_server_request_duration_seconds: 'A proposal that times out has `success="false"`.',
   keel_client_connections_cut_off_total:
-    "Connections closed because of what their clients did. `reason` is one of `frames`, `cancellations`, `pings`, `unread`, `memory`, `headers`, `silence`, `protocol`, or `error` for a call that ended with an exception in Keel; the log says `closed a client connection`, with the client's address, the cause and the way out.",
+    "Connections closed because of what their clients did. `reason` is one of `frames`, `cancellations`, `pings`, `unread`, `memory`, `headers`, `silence`, `protocol`, or `error` for a request that ended with an exception in Keel; the log says `closed a client connection`, with the client's address, the cause and the remedy.",
   keel_backend_overlay_bytes:
-    'Applied but not yet in the store; grows if the disk cannot keep up, until applying waits at its limit.',
-  keel_wal_batch_entries: 'Near 1 under load: every write needs its own fsync.',
-  keel_apply_batch_entries: 'Near 1 under load: every write needs its own fsync.',
+    'It grows if the disk cannot keep up. At its limit, the member waits before it applies more entries.',
+  keel_wal_batch_entries: 'A value near 1 under load means that every write needs its own fsync.',
+  keel_apply_batch_entries: 'A value near 1 under load means that every write needs its own fsync.',
 };
 
 export async function metricsPage() {

@@ -57,7 +57,7 @@ export function memberDurations(metrics: Metrics, member: MemberApi): void {
     const subject = way === 'send' ? 'Snapshots for a peer' : 'Snapshots from a peer';
     metrics.counters(
       `${name}_success`,
-      `${subject} that arrived whole.`,
+      `${subject} that arrived complete.`,
       each(({ succeeded }) => succeeded.count),
     );
     metrics.counters(
@@ -67,7 +67,7 @@ export function memberDurations(metrics: Metrics, member: MemberApi): void {
     );
     metrics.gauges(
       `${name}_inflights_total`,
-      `${subject} that are on their way.`,
+      `${subject} that are in flight.`,
       each(({ running }) => running),
     );
     metrics.histograms(`${name}_total_duration_seconds`, `${subject}: the time that they took.`, () =>

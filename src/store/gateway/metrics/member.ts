@@ -29,7 +29,7 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.gauge('keel_raft_last_term', "Term of the last entry in this member's log.", () => current().lastTerm);
   metrics.gauge(
     'keel_backend_overlay_bytes',
-    'What has been applied and is not in the store yet.',
+    'Size of the writes that are applied but not yet in the store.',
     () => current().overlayBytes,
   );
   metrics.gauge(
@@ -49,17 +49,17 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauge(
     'keel_memory_cache_ratio',
-    'Part of their usual size that the caches have. Below 1 the member is near its budget, and takes fewer writes at once.',
+    'Size of the caches as a fraction of their usual size. Below 1 the member is near its budget, and accepts fewer writes at once.',
     () => current().memory.scale,
   );
   metrics.gauge(
     'keel_restore_missed',
-    '1 for a day after this member has founded an empty cluster beside a backup with data, and while --restore-from names data that was not restored; else 0.',
+    '1 for a day after this member has bootstrapped an empty cluster although its backup has data, and while --restore-from names data that was not restored; else 0.',
     () => (current().isRestoreMissed ? 1 : 0),
   );
   metrics.gauge(
     'keel_vote_withheld',
-    '1 while this member gives no vote, because its log has lost entries and no leader has caught it up; else 0.',
+    '1 while this member withholds its vote, because its log has lost entries and no leader has caught it up; else 0.',
     () => (member.withholdsVote ? 1 : 0),
   );
   metrics.gauge(
@@ -72,7 +72,7 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, current().applyBatches]]);
   metrics.histograms(
     'keel_apply_turn_duration_seconds',
-    'How long the turns that applied something took for it.',
+    'Time spent applying entries, for each turn that applied any.',
     () => [[ONE, current().applyTimes]],
   );
 }
@@ -147,7 +147,7 @@ function leaseMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.histograms('etcd_debugging_lease_ttl_total', 'Bucketed histogram of lease TTLs.', () => [
     [ONE, current().leaseTtls],
   ]);
-  metrics.gauge('keel_leases', 'Leases that there are.', () => current().leases);
+  metrics.gauge('keel_leases', 'Number of leases.', () => current().leases);
   metrics.gauge('etcd_debugging_auth_revision', 'The current revision of auth store.', () => current().authRevision);
 }
 
@@ -235,7 +235,7 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauges(
     'keel_degraded',
-    "At the leader: 1 for a member whose link to 'peer' is broken or much slower than usual. 'peer' is empty if all its links are, or if it does not catch up.",
+    "At the leader: 1 for a member whose link to 'peer' is broken or much slower than usual. 'peer' is empty if all of the member's links are affected, or if the member does not catch up.",
     () => current().degraded.map(({ member: name, peer }) => ({ labels: { member: name, peer }, value: 1 })),
   );
   metrics.gauges('etcd_server_feature_enabled', 'Feature gates that have an effect here: 1 if on, 0 if off.', () =>

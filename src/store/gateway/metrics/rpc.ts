@@ -84,7 +84,7 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
   );
   metrics.counters(
     'keel_client_connections_cut_off_total',
-    'Connections that were ended for what their clients did, by reason; the log has their addresses.',
+    'Connections that were closed because their clients misbehaved, by reason; the log has their addresses.',
     () => [...counts.cutOffs].map(([reason, value]) => ({ labels: { reason }, value })),
   );
   metrics.gauge(
@@ -94,7 +94,7 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
   );
   metrics.counter(
     'keel_client_limit_refused_calls_total',
-    'Calls, watches and streams that were refused or ended by a limit on their client.',
+    'Requests, watches and streams that were rejected or ended by a limit on their client.',
     () => counts.limiter.refusedCalls,
   );
 }

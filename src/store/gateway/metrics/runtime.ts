@@ -62,7 +62,7 @@ export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauge(
     'keel_eventloop_utilization',
-    'The part of all time in which the event loop had work to do.',
+    'Fraction of the time in which the event loop was busy.',
     () => performance.eventLoopUtilization().utilization,
   );
   const each = (value: (of: { count: number; seconds: number }) => number) => (): Sample[] =>
@@ -82,12 +82,12 @@ export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
     getHeapSpaceStatistics().map((space) => ({ labels: { space: space.space_name } as Labels, value: value(space) }));
   metrics.gauges(
     'keel_heap_space_used_bytes',
-    'What is used of the spaces of the heap.',
+    'Bytes in use in each heap space.',
     spaces((space) => space.space_used_size),
   );
   metrics.gauges(
     'keel_heap_space_size_bytes',
-    'The sizes of the spaces of the heap.',
+    'Size of each heap space.',
     spaces((space) => space.space_size),
   );
   metrics.gauge('keel_external_memory_bytes', 'Memory of buffers, outside of the heap.', () => {
