@@ -1,4 +1,4 @@
-# The manual of this chart is docs/deploy/kubernetes.md. Values that Bitnami's etcd chart has too mean the same here.
+# The manual of this chart is docs/deploy/kubernetes.md. Values that Bitnami's etcd chart also has mean the same here.
 
 # `image` is ignored, because parent charts point it at an etcd.
 keelImage:
@@ -24,7 +24,7 @@ commonLabels: {}
 commonAnnotations: {}
 
 auth:
-  # These values set up a new cluster. A cluster that has data keeps its users and passwords.
+  # These values apply when a new cluster is bootstrapped. A cluster that has data keeps its users and passwords.
   rbac:
     # Creates the user root, and turns authentication on.
     create: true
@@ -38,7 +38,7 @@ auth:
   token:
     # false means simple tokens.
     enabled: true
-    # jwt or simple. The default is jwt. `helm template` cannot keep a random key, so there it is simple unless you give a Secret.
+    # jwt or simple. The default is jwt. `helm template` cannot keep a random key, so with it the default is simple unless you give a Secret.
     type: ""
     privateKey:
       existingSecret: ""
@@ -54,7 +54,7 @@ auth:
     existingSecret: ""
     certFilename: cert.pem
     certKeyFilename: key.pem
-    # With either of these two, callers need a certificate from the CA. The default name of its file is ca.crt.
+    # If either of these two is set, clients need a certificate from the CA. The CA's file is ca.crt by default.
     enableAuthentication: false
     caFilename: ""
   # TLS between the members, with the same values. Members with a certificate from certManager always authenticate each other.
@@ -66,7 +66,7 @@ auth:
     certKeyFilename: key.pem
     enableAuthentication: false
     caFilename: ""
-    # Only certificates with this common name are members. Set it if the CA of existingSecret also signs clients' certificates.
+    # Only peers whose certificate has this common name are accepted. Set it if the CA of existingSecret also signs clients' certificates.
     allowedCommonName: ""
 
 # Asks cert-manager for the certificate of each port that has secureTransport and no other source.
@@ -93,7 +93,7 @@ backup:
     endpoint: ""
     region: ""
 
-# Starts a cluster whose volumes are all empty from a backup. A volume that has data is never changed.
+# Bootstraps the cluster from a backup if all its volumes are empty. A volume that has data is never changed.
 restore:
   enabled: false
   # A backup or a snapshot file, as s3://BUCKET/PATH or as file:///PATH in extraVolumeMounts. The default is backup.url.
@@ -106,7 +106,7 @@ restore:
   identitySecret: ""
   identitySecretKey: backup.key
 
-# periodic keeps the history of a time, and revision keeps a number of revisions. A retention of 0 keeps all history.
+# periodic keeps the history for a period of time, and revision keeps a number of revisions. A retention of 0 keeps all history.
 autoCompactionMode: periodic
 # adaptive keeps an hour, or less if the history would fill the quota. It implies defrag.enabled.
 autoCompactionRetention: adaptive
@@ -122,11 +122,11 @@ extraEnvVars: []
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
 
-# Kubernetes lets none of these change after the installation. The manual says how to grow a volume.
+# Kubernetes rejects changes of these values after the installation. The manual says how to grow a volume.
 persistence:
   # With false, the data is lost when most pods are deleted at once.
   enabled: true
-  # "-" means no class. global.storageClass goes before this value, and global.defaultStorageClass after it.
+  # "-" means no class. global.storageClass overrides this value, and global.defaultStorageClass applies if both are empty.
   storageClass: ""
   accessModes: [ReadWriteOnce]
   # This holds the default quota of 2 GiB and the log.
@@ -173,10 +173,10 @@ containerSecurityContext:
 # For volumes that ignore fsGroup, such as hostPath and NFS: an init container runs chown as root.
 volumePermissions:
   enabled: false
-  # Needed too with `helm template` or Argo CD, and in a release that already runs Keel without that container.
+  # Set this too with `helm template` or Argo CD, or in a release that already runs Keel without that container.
   force: false
 
-# soft prefers a node for each member, and hard requires one. `affinity` replaces the preset.
+# soft prefers a separate node for each member, and hard requires it. `affinity` replaces the preset.
 podAntiAffinityPreset: soft
 affinity: {}
 nodeSelector: {}
@@ -204,10 +204,10 @@ service:
   ports:
     client: 2379
     peer: 2380
-  # The older names of the two ports, which parent charts use. They go first.
+  # The older names of the two ports, which parent charts use. They take precedence.
   port: ""
   peerPort: ""
-  # These count only for the types NodePort and LoadBalancer. clientPort and peerPort are the older names.
+  # These apply only to the types NodePort and LoadBalancer. clientPort and peerPort are the older names.
   nodePorts: { client: "", peer: "", clientPort: "", peerPort: "" }
   # These are the Service's fields of the same names. clusterIP and loadBalancerClass cannot change later.
   clusterIP: ""
@@ -248,7 +248,7 @@ networkPolicy:
   extraEgress: []
 
 metrics:
-  # The first two need the Prometheus operator, which may select them by labels.
+  # serviceMonitor and prometheusRule need the Prometheus operator, which may select them by labels.
   serviceMonitor:
     enabled: false
     interval: 30s

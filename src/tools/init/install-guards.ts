@@ -32,7 +32,7 @@ export function guardsInShell(folder: Folder, { knownFiles = [] }: Cluster, { na
       ?.at(-1) ?? '';
   return `entries() { tr -d '\\r' <"$1" | grep '^[^#]' | LC_ALL=C sort; }
 digest() { entries "$1" | sha256sum | cut -c1-${DIGEST_LENGTH}; }
-# is_known FILE: the machine lacks the file, or has a version that the operator's folder has had.
+# is_known FILE: the machine lacks the file, or has a version that the operator's directory has had.
 is_known() {
   [ ! -e /etc/keel/$1 ] || echo "$(digest $1) ${knownFiles.join(' ')}" | grep -q "$(digest /etc/keel/$1)"
 }
@@ -44,7 +44,7 @@ $(entries /etc/keel/members)
 Repeat the missing changes with keel init. If the folder is right, delete /etc/keel/members, and run this script again."
 }
 check_certificates() {
-  # Certificates that the operator has put into the folder since keel init ran are the operator's choice.
+  # Certificates that the operator has put into the directory since keel init ran are the operator's choice.
   [ "$(digest peer.crt)" = ${digestOf(folder.read(`${memberFolder(name)}/peer.crt`) ?? '')} ] || return 0
   if cmp -s peer.crt /etc/keel/peer.crt; then return; fi
   [ "$(date +%s)" -lt ${(expiry?.at ?? 0) / 1000} ] || fail 'the certificates in this folder have expired; run keel init with --renew'

@@ -93,13 +93,13 @@ umask 022
 member='${name} of ${token}'
 fail() { echo "install.sh: $*" >&2; exit 1; }
 
-# put OWNER MODE FILE FOLDER: replaces the file in one step.
+# put OWNER MODE FILE DIR: replaces the file atomically.
 put() {
   install -o "$1" -m "$2" "$3" "$4/$3.new"
   sync "$4/$3.new"
   mv "$4/$3.new" "$4/$3"
 }
-# put_once OWNER MODE FILE FOLDER: keeps a file that exists, since you may have edited it.
+# put_once OWNER MODE FILE DIR: keeps a file that exists, since you may have edited it.
 put_once() {
   [ -e "$4/$3" ] || put "$@"
   cmp -s "$3" "$4/$3" || echo "kept $4/$3, which differs from $PWD/$3"
@@ -149,7 +149,7 @@ fi
 id keel >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/keel --shell /usr/sbin/nologin keel
 flags=$(cd / && runuser -u keel -- /usr/local/bin/keel server --help 2>&1) ||
   fail 'the user keel cannot run /usr/local/bin/keel; install Node and Keel for all users'
-# An older Keel would ignore the list, and could found a cluster of its own.
+# A Keel without --members-file would ignore the list, and could bootstrap a cluster of its own.
 case $flags in *--members-file*) ;; *) fail 'this machine needs Keel 0.6.0 or newer; install that first' ;; esac
 mkdir -p /etc/keel
 echo "$member" >/etc/keel/installed.new
@@ -196,7 +196,7 @@ put root 644 backup.conf /etc/systemd/system/keel.service.d
   return `backup=${shellWord(path)}
 if [ $# = 0 ]; then
   mkdir -p "$backup"
-  # A directory that is in use keeps its owner. An NFS server may refuse the change.
+  # A directory that is in use keeps its owner. An NFS server may reject the change.
   [ -n "$(ls -A "$backup" | grep -vx lost+found)" ] || chown keel "$backup" || true
   runuser -u keel -- test -w "$backup" ||
     fail "the user keel cannot write to $backup; it needs the same user ID on all machines, and must own that directory"

@@ -35,7 +35,7 @@ function compactionSettings(folder: Folder, { members, removed }: Cluster): stri
   }
   return `# Old revisions are kept for an hour, or for less if they would fill the quota.
 adaptive-compaction: true
-# ${FALLBACK_RETENTION} is the fallback for Keel 0.6.0. Any other value, even 1h, replaces adaptive-compaction with that fixed retention.
+# ${FALLBACK_RETENTION} applies only if adaptive-compaction is off. Any other value, even 1h, replaces adaptive-compaction with that fixed retention.
 auto-compaction-retention: ${FALLBACK_RETENTION}`;
 }
 
@@ -68,7 +68,7 @@ peer-transport-security:
   client-cert-auth: true
 
 ${compactionSettings(folder, cluster)}
-# A new member becomes a voter when it has caught up.
+# A new member joins as a learner, and is promoted to a voter when it has caught up.
 auto-promote: true
 # The database may grow to 2GiB, unless you raise this on all members. The memory budget is the MemoryMax of keel.service.
 #quota-backend-bytes: 8GiB

@@ -165,8 +165,8 @@ function withUsers(known: readonly string[], wanted: readonly string[]): string[
 
 function variables(folder: Folder, cluster: Cluster): string {
   const file = (name: string): string => shellWord(folder.pathOf(`${OPERATOR}/${name}`));
-  return `# With these variables, keelctl and etcdctl work as root. keel init replaces this file; run it again if you move the folder.
-# Both refuse a flag whose variable is set. To ask one member, write: ETCDCTL_ENDPOINTS=URL keelctl ...
+  return `# With these variables, keelctl and etcdctl work as root. keel init replaces this file; run it again if you move the directory.
+# Both programs reject a flag whose variable is set. To send a request to one member, write: ETCDCTL_ENDPOINTS=URL keelctl ...
 export ETCDCTL_ENDPOINTS=${shellWord(endpoints(cluster))}
 export ETCDCTL_CACERT=${file('ca.crt')}
 export ETCDCTL_CERT=${file('root.crt')}
