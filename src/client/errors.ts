@@ -116,7 +116,7 @@ export interface KeelErrorDetail {
 }
 
 /**
- * Error of every failed call.
+ * Error of every failed request or method of the client.
  *
  * `code` is stable and meant for programs; `message` is etcd's own text (or the transport's) and may change.
  */
@@ -129,7 +129,7 @@ export class KeelError extends Error {
   /** Lowest revision that can be watched, with ERR_COMPACTED from a watch; else 0. */
   readonly compactRevision: number;
   /**
-   * False if the request certainly changed nothing (refused or never sent). True after a deadline, a cancel or a lost
+   * False if the request certainly changed nothing (rejected or never sent). True after a deadline, a cancel or a lost
    * connection: a write may have been applied, or may still be.
    */
   readonly mayHaveHappened: boolean;

@@ -29,11 +29,11 @@ export interface KeelClientOptions {
   readonly endpoints: string | URL | readonly (string | URL)[];
   /** Timeout of a connection attempt, in ms. Default 2000. With several endpoints the next is tried after 250 ms. */
   readonly dialTimeoutMs?: number | undefined;
-  /** Timeout of a call with all its retries, in ms; 0 is none. Default 10,000, a little more than the server's own. */
+  /** Timeout of a request with all its retries, in ms; 0 is none. Default 10,000, a little more than the server's own. */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * Idle time after which a connection with open calls is pinged, and one without is no longer used, in ms. Default 6000;
-   * etcd refuses less than 5000.
+   * Idle time in ms after which a connection is pinged if it has requests in flight, and otherwise no longer used. Default
+   * 6000; etcd rejects less than 5000.
    */
   readonly keepaliveTimeMs?: number | undefined;
   /** Time after a ping, in ms, within which something must arrive, or the connection is dropped. Default 3000. */
@@ -42,7 +42,7 @@ export interface KeelClientOptions {
   readonly maxRequestBytes?: number | undefined;
   /** Largest response, in bytes. Default 2 GiB. */
   readonly maxReceiveBytes?: number | undefined;
-  /** `round-robin` (default): each call to the next member, but in light use to one that is still connected. `pinned`: all to one until it fails. */
+  /** `round-robin` (default) sends requests to the members in turn, and prefers open connections under light load. `pinned` uses one member until it fails. */
   readonly balance?: Balance | undefined;
   /** User of the cluster, if authentication is enabled. A password that is a function is asked for at each login. */
   readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) } | undefined;
@@ -52,7 +52,7 @@ export interface KeelClientOptions {
   readonly tls?: TlsOptions<PemSource> | undefined;
   /**
    * Interval of progress requests, in ms, so that an idle watch can resume after a compaction.
-   * Watches get the answers as empty batches. 0 is never. Default: hidden requests every 5 s, where they are safe.
+   * Watches get the responses as empty batches. 0 is never. Default: hidden requests every 5 s, where they are safe.
    */
   readonly watchProgressIntervalMs?: number | undefined;
   /** For tests and simulation: another environment and other connections. */

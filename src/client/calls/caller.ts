@@ -12,13 +12,13 @@ import { observeCall } from './diagnostics.js';
 import { Shutdown } from './shutdown.js';
 import { Turns } from './turns.js';
 
-/** Settings of one call. */
+/** Settings of one request. */
 export interface CallOptions {
-  /** Timeout of the whole call with its retries; 0 is none. Default: the client's requestTimeoutMs. */
+  /** Timeout of the request with all its retries; 0 is none. Default: the client's requestTimeoutMs. */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the call with ERR_CANCELED. A write that was sent may still be applied. */
+  /** Cancels the request with ERR_CANCELED. A write that was sent may still be applied. */
   readonly signal?: AbortSignal | undefined;
-  /** A member that knows no leader refuses at once instead of waiting for one. */
+  /** A member that knows no leader rejects the request at once instead of waiting for one. */
   readonly requireLeader?: boolean | undefined;
 }
 
@@ -73,7 +73,7 @@ export class Caller {
     return this.shutdown.awaits(() => calls(caller));
   }
 
-  /** Calls an rpc by its entry in the service tables. @throws KeelError, also for a field of the wrong type */
+  /** Sends a request to an RPC, which is given by its entry in the service tables. @throws KeelError, also for a field of the wrong type */
   ask<Req, Res>(
     rpc: Rpc<Req, Res>,
     request: Input<Req>,
@@ -86,7 +86,7 @@ export class Caller {
   }
 
   /**
-   * Sends one encoded request, with retries, and decodes the reply.
+   * Sends one encoded request, with retries, and decodes the response.
    * @param endpoint the only endpoint to ask
    * @throws KeelError (as a rejection)
    */

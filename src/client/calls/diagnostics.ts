@@ -9,7 +9,7 @@ import { withoutUser } from '../transport/endpoint.js';
 export interface CallMessage {
   /** Service and method, such as `etcdserverpb.KV/Put`. */
   readonly method: string;
-  /** Set at the end of a call that has failed. */
+  /** Set at the end of a request that has failed. */
   error?: KeelError;
 }
 

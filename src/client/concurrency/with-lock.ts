@@ -22,7 +22,7 @@ export interface HeldLock {
   /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
   guard(): Compare;
   /**
-   * Old name of `guard()`. It returns a condition, so `if (lock.isHeld())` is always true: ask `signal.aborted` instead.
+   * Alias of `guard()`. It returns a condition, so `if (lock.isHeld())` is always true: ask `signal.aborted` instead.
    * @deprecated Use `guard()`.
    */
   isHeld(): Compare;

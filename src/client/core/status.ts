@@ -19,7 +19,7 @@ export const GrpcCode = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** Result of a call. A value, not an Error: most failures are retried and never reported. */
+/** Result of a request. A value, not an Error: most failures are retried and never reported. */
 export interface Status {
   /** A gRPC status code; 0 is success. */
   readonly code: number;

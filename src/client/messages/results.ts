@@ -6,7 +6,7 @@ import { fromKey } from './bytes.js';
 /** State of the store, part of every response. */
 export interface Header {
   readonly clusterId: bigint;
-  /** The member that answered. */
+  /** The member that responded. */
   readonly memberId: bigint;
   /** Store revision when the request was handled; 0 in responses about the cluster. */
   readonly revision: number;

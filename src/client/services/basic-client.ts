@@ -11,7 +11,7 @@ import { readWatchOptions, Watch } from './watch.js';
 
 /** etcd's own calls for keys, watches and leases, of which locks, STM and live maps are made. */
 export class BasicClient {
-  /** The calls for keys, and `compact`. */
+  /** The methods for keys, and `compact`. */
   readonly kv: KvService;
   /** Grants, renews and revokes leases. */
   readonly lease: LeaseService;

@@ -19,7 +19,7 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
-/** Result of a call that lists or changes the members. */
+/** Result of a request that lists or changes the members. */
 export interface MembersResult {
   readonly header: Header;
   /** All members, after the change. */

@@ -132,8 +132,8 @@ export class KvService {
   }
 
   /**
-   * Yields the answer of `get` in chunks, in the order of keys. Only the last chunk has `header`, `more` and `count`.
-   * `timeoutMs` holds for each chunk. Needs etcd 3.7 or Keel, and is not retried; `scan` works with all, and is.
+   * Yields the response of `get` in chunks, in the order of keys. Only the last chunk has `header`, `more` and `count`.
+   * `timeoutMs` holds for each chunk. Needs etcd 3.7 or Keel, and is not retried; `scan` works with every version, and is retried.
    */
   stream(key: Bytes, options: GetOptions & CallOptions = {}): AsyncGenerator<RangeResult> {
     return abortable(

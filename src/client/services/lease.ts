@@ -127,7 +127,7 @@ export class LeaseService {
   }
 
   /**
-   * Renews a lease every third of its TTL until `stop`, on any member that answers.
+   * Renews a lease every third of its TTL until `stop`, on any member that responds.
    * @param options.ttl granted seconds, if known: the lease counts as lost if it is not renewed for so long
    * @throws KeelError if the id is not a bigint
    */

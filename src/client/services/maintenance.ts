@@ -108,7 +108,7 @@ export class MaintenanceService {
     return { header: toHeader(r.header) };
   }
 
-  /** Hands leadership to a member. @param endpoint of the current leader; others refuse with ERR_NOT_LEADER */
+  /** Transfers leadership to a member. @param endpoint of the current leader; others refuse with ERR_NOT_LEADER */
   async moveLeader(targetId: bigint, endpoint?: string | URL, options: CallOptions = {}): Promise<{ header: Header }> {
     const r = await this.#caller.ask(Maintenance.MoveLeader, { targetId }, 'write', options, endpoint);
     return { header: toHeader(r.header) };

@@ -48,7 +48,7 @@ export interface WatchEvents {
   event: [event: WatchEvent];
   /** The member was lost; the watch resumes on another one from `nextRevision`, without a gap. */
   interrupted: [nextRevision: number];
-  /** The watch failed; ERR_COMPACTED if events that it needs were compacted. Unheard, it becomes a process warning. */
+  /** The watch failed; ERR_COMPACTED if events that it needs were compacted. Without a listener, it becomes a process warning. */
   error: [error: KeelError];
   /** Emitted last, also after an error or `cancel`. */
   end: [];

@@ -57,7 +57,7 @@ export class Mutex {
 
   /**
    * Condition for transactions that must only run while this lock is held. The transaction needs an operation: etcd
-   * answers one without any from the local state of a member, which may lag.
+   * serves a transaction without operations from the local state of a member, which may lag.
    * @throws KeelError ERR_NOT_LOCKED
    */
   guard(): Compare {
@@ -66,7 +66,7 @@ export class Mutex {
   }
 
   /**
-   * Old name of `guard()`. It returns a condition, not a boolean.
+   * Alias of `guard()`. It returns a condition, not a boolean.
    * @deprecated Use `guard()`.
    */
   isHeld(): Compare {

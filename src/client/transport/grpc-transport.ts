@@ -32,9 +32,9 @@ const CONNECT_MS = 20_000;
 
 /** Options of a GrpcDialer. A KeelClient derives them from its own options. */
 export interface GrpcDialerOptions {
-  /** Timeout of a connection attempt; its calls then go to another endpoint. */
+  /** Timeout of a connection attempt; its requests then go to another endpoint. */
   readonly dialTimeoutMs: number;
-  /** Idle time after which a connection with open calls is pinged; etcd refuses less than 5 s. */
+  /** Idle time after which a connection with requests in flight is pinged; etcd rejects less than 5 s. */
   readonly keepaliveTimeMs: number;
   /** Further silence after which the connection is dropped. */
   readonly keepaliveTimeoutMs: number;
@@ -44,7 +44,7 @@ export interface GrpcDialerOptions {
   readonly tls: TlsOptions<PemSource> | null;
 }
 
-/** Connects over @grpc/grpc-js, which is loaded for the first connection. */
+/** Connects with the package grpc-js, which is loaded for the first connection. */
 export class GrpcDialer implements Dialer {
   readonly #options: GrpcDialerOptions;
   readonly #tls: ChannelOptions['tls'];
@@ -58,7 +58,7 @@ export class GrpcDialer implements Dialer {
     this.#options = options;
   }
 
-  /** Returns a connection to one endpoint. If the endpoint is malformed, every call on that connection fails. */
+  /** Returns a connection to one endpoint. If the endpoint is malformed, every request on that connection fails. */
   dial(endpoint: string): Connection {
     try {
       const { target, secure } = parseEndpoint(endpoint, this.#options.tls !== null);

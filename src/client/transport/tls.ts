@@ -11,7 +11,7 @@ export type PemSource = Buffer | string | (() => Buffer | string | Promise<Buffe
 /** Certificates for TLS connections. They are the contents of PEM files, not paths. A client takes any PemSource. */
 export interface TlsOptions<Pem extends PemSource = Buffer> {
   /**
-   * PEM of the trusted authorities; an intermediate needs no root. Default: the system's, or those in SSL_CERT_FILE and
+   * PEM of the trusted CAs; an intermediate needs no root. Default: the system's, or those in SSL_CERT_FILE and
    * SSL_CERT_DIR.
    */
   readonly ca?: Pem | undefined;

@@ -19,7 +19,7 @@ export interface LiveMapEvents<T> {
   change: [key: string, value: T | undefined];
   /** A value could not be decoded; the key keeps the one that it had. Without a listener, the process gets a warning. */
   invalid: [error: KeelError];
-  /** The map has lost touch with the store. It keeps its last state, and tries all members unless it has stopped. */
+  /** The map has lost its connection to the store. It keeps its last state, and tries all members unless it has stopped. */
   disconnected: [];
   /** The map follows the store again; the changes that it missed come as `change` events. */
   connected: [];
@@ -83,7 +83,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     return this.#revision;
   }
 
-  /** Whether the map is in touch with the store. False while it looks for a member, and after it has stopped. */
+  /** Whether the map is connected to the store. False while it looks for a member, and after it has stopped. */
   get connected(): boolean {
     return this.#isConnected && !this.#stop.signal.aborted;
   }
@@ -93,7 +93,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     return this.#values.size;
   }
 
-  /** Returns the decoded value of a key, or undefined. It reads from memory, without a call to the store. */
+  /** Returns the decoded value of a key, or undefined. It reads from memory, without a request to the store. */
   get(key: string): T | undefined {
     return this.#values.get(key);
   }

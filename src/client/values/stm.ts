@@ -18,7 +18,7 @@ const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads',
 /** Isolation levels of etcd's STM, the strictest first. */
 export type Isolation = (typeof ISOLATIONS)[number];
 
-/** Options of stm. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+/** Options of stm. `timeoutMs` holds for each request to the cluster; `signal` also ends the retries. */
 export interface StmOptions extends CallOptions, GuardOptions {
   /** Default `serializable-snapshot`. */
   readonly isolation?: Isolation | undefined;

@@ -12,7 +12,7 @@ import type { Format } from './formats.js';
 import type { Attempt } from './stm.js';
 import { stm } from './stm.js';
 
-/** Options of update. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+/** Options of update. `timeoutMs` holds for each request to the cluster; `signal` also ends the retries. */
 export interface UpdateOptions extends CallOptions, GuardOptions {
   /** Seconds from this write until the key is deleted, as in `put`. Default: the key keeps its lease. */
   readonly ttl?: number | undefined;

@@ -1,6 +1,6 @@
 import type { Status, StatusDetails } from '../api/api-error.js';
 
-/** Refusal by the API server. Programs test its `reason`: `NotFound`, `Conflict`, `AlreadyExists` ... */
+/** A request that the API server has rejected. Programs test its `reason`: `NotFound`, `Conflict`, `AlreadyExists` ... */
 export class ApiStatusError extends Error {
   override readonly name = 'ApiStatusError';
   /** HTTP status code. */

@@ -67,8 +67,8 @@ export interface WatchEventFromServer<T extends KubeObject = KubeObject> {
 }
 
 /**
- * Client of one resource. Calls reject with an ApiStatusError if the server refuses, with another Error if it cannot be
- * reached. A write rejects with a TypeError if its arguments could reach more objects than they name.
+ * Client of one resource. Its methods fail with an ApiStatusError if the server rejects the request, and with another Error
+ * if it cannot be reached. A write rejects with a TypeError if its arguments could reach more objects than they name.
  */
 export interface ResourceClient<T extends KubeObject = KubeObject> {
   readonly gvr: Gvr<T>;

@@ -43,7 +43,7 @@ export interface ApiClientOptions {
   readonly proxyUrl?: string;
   /** Default `keel-kit`. The part before the first slash is the default field manager. */
   readonly userAgent?: string;
-  /** Silence in ms after which a call fails, as does a watch that is past its `timeoutSeconds`. Default 30,000. */
+  /** Silence in ms after which a request fails, as does a watch that is past its `timeoutSeconds`. Default 30,000. */
   readonly timeoutMs?: number;
   /** Maximum of parallel connections, not counting watches. Default 16. */
   readonly maxSockets?: number;
@@ -124,7 +124,7 @@ export class HttpApiClient implements ApiClient {
     }
   }
 
-  /** Fails all calls in flight and all later ones. */
+  /** Fails all requests in flight and all later ones. */
   close(): void {
     this.#closed = true;
     this.#login?.close();

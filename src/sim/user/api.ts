@@ -2,7 +2,7 @@ import type { KeelClient } from '../../client/index.js';
 
 /** One run of a test against a new simulated cluster of three members. */
 export interface Simulation {
-  /** A client for set-up and checks. No fault aims at it, and its calls have no timeout. */
+  /** A client for set-up and checks. No fault aims at it, and its requests have no timeout. */
   readonly client: KeelClient;
   /** Runs a function as a process, and resolves with its result. After a crash, the function starts again. */
   process<T>(name: string, main: (context: ProcessContext) => T | Promise<T>): Promise<T>;
@@ -28,14 +28,14 @@ export type FaultKind =
   | 'quorum-loss'
   | 'compact';
 
-/** A fault, and the call, the wait or the time at which it strikes. */
+/** A fault, and the request, the wait or the time at which it strikes. */
 export interface Fault {
   readonly kind: FaultKind;
-  /** The process whose calls are counted, and which is struck. By default the calls of all processes count. */
+  /** The process whose requests are counted, and which gets the fault. By default the requests of all processes count. */
   readonly process?: string | undefined;
-  /** Counts only the calls of this rpc, such as `Range`, `Put` or `Txn`. Each message of a `Watch` counts as a call. */
+  /** Counts only the requests to this RPC, such as `Range`, `Put` or `Txn`. Each message of a `Watch` counts as a request. */
   readonly method?: string | undefined;
-  /** The number of the call, from 1. Without it or `wait`, the time counts from the start of the process. */
+  /** The number of the request, from 1. Without it or `wait`, the time counts from the start of the process. */
   readonly call?: number | undefined;
   /** In place of `call`: the number of one of the process's own timers, from 1, in the order in which they fire. It strikes just before. */
   readonly wait?: number | undefined;

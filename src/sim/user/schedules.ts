@@ -53,7 +53,7 @@ export interface Waits extends Pick<Fault, 'process'> {
 
 const checkOptions = optionCheck<Parameters<typeof schedules>[0] & {}>('schedules', { kinds: true, calls: true });
 
-/** The arbitrary of schedules, for your own properties with `simulate`. Faults strike among the first `calls` calls and waits, 30 by default. */
+/** The arbitrary of schedules, for your own properties with `simulate`. Faults strike among the first `calls` requests and waits, 30 by default. */
 export function schedules(
   options: { readonly kinds?: readonly FaultKind[] | undefined; readonly calls?: number | undefined } = {},
 ): fc.Arbitrary<Schedule> {

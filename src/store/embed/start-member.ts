@@ -63,7 +63,7 @@ export interface RunningMember {
   readonly clientHttpUrls: readonly string[];
   readonly metricsUrls: readonly string[];
   readonly peerUrls: readonly string[];
-  /** The member itself, for calls without a network. Its interface may change between versions. */
+  /** The member itself, for requests without a network. Its interface may change between versions. */
   readonly member: Member;
   /**
    * Connections without a socket, for clients in this process:
@@ -74,7 +74,7 @@ export interface RunningMember {
   readonly ready: Promise<void>;
   /** Resolves when the member was stopped, or removed from its cluster. */
   readonly ended: Promise<void>;
-  /** Answers open calls, ends streams with Unavailable, transfers leadership, and stops the member. Idempotent. */
+  /** Responds to requests in flight, ends streams with Unavailable, transfers leadership, and stops the member. Idempotent. */
   stop(): Promise<void>;
   /** Stops the member at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -90,9 +90,9 @@ const MEMTABLE_BYTES_MIN = 6 << 20;
 const BLOCK_CACHE_BYTES_MAX = 2 << 20;
 
 /**
- * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves. Clients are served
- * from `ready` on, and clients that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty folder, the
- * promise resolves only after the other members have answered. So start all members of a new cluster before you await any of them.
+ * Starts a member: opens its data directory (creates it if needed), binds its ports, and joins its cluster, then resolves. Clients are served
+ * from `ready` on, and clients that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty directory, the
+ * promise resolves only after the other members have responded. So start all members of a new cluster before you await any of them.
  *
  * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be opened, TlsError
  * for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use, the folder is unchanged, except for a

@@ -49,7 +49,7 @@ export interface StartOptions {
   readonly gateway?: boolean;
   /** --ui: the web UI at /ui/. Default true. */
   readonly ui?: boolean;
-  /** --enable-grpc-reflection: tells anybody the schema of the API, for grpcurl and the like. Default true. */
+  /** --enable-grpc-reflection: serves the schema of the API to any client, for tools like grpcurl. Default true. */
   readonly reflection?: boolean;
   /** Whether the gateway writes errors like etcd 3.5. Default false. */
   readonly gatewayLegacyErrors?: boolean;
@@ -61,9 +61,9 @@ export interface StartOptions {
   readonly watchProgressNotifyMs?: number;
   /** Ends a watcher when its user loses READ on the watched range. Default false, as in etcd. */
   readonly authRecheckWatches?: boolean;
-  /** --client-limits: standing limits in calls a second, such as `user:ann=100,address:10.0.0.7=0`. Default '': none. */
+  /** --client-limits: permanent rate limits in requests per second, such as `user:ann=100,address:10.0.0.7=0`. Default '': none. */
   readonly clientLimits?: string;
-  /** Unary calls that take longer than this many ms are logged. Default 300. */
+  /** Unary requests that take longer than this many ms are logged. Default 300. */
   readonly warningUnaryMs?: number;
   /**
    * --enable-distributed-tracing: sends spans to an OpenTelemetry collector. `{}` has etcd's defaults, which are the address
@@ -85,7 +85,7 @@ export interface StartOptions {
   readonly rereadOptions?: () => Promise<StartOptions>;
   /**
    * Called after a failed fsync or a broken invariant. The member's state on disk is then safe, but its state in memory is not. The
-   * default logs the error, also on stderr, and ends the process with code 1. Any other handler must stop using the member.
+   * default logs the error, also on stderr, and exits with code 1. Any other handler must stop using the member.
    */
   readonly onFatal?: (err: Error) => void;
 }
