@@ -4,6 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Election, KeelClient, KeelError, Mutex, Op, Session } from '../../src/client/index.js';
+import { expectNoneLost, Writers } from '../support/clients/writers.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
 import { describeStores } from '../support/servers/stores.js';
@@ -42,41 +43,36 @@ describeStores('client, three members', (kind) => {
 
   it('writes continue when the leader is killed; none is lost or applied twice (C1, E3)', async () => {
     const client = connect();
-    const acknowledged: string[] = [];
     const uncertain: string[] = [];
-    let stop = false;
-    const writer = async (name: string) => {
-      for (let i = 0; !stop; i++) {
-        const key = `kill/${name}/${i}`;
-        try {
-          const { prevKv } = await client.put(key, 'v', { prevKv: true, timeoutMs: 1500 });
-          // A second application of the same put would show here.
-          expect(prevKv).toBeNull();
-          acknowledged.push(key);
-        } catch (err) {
-          expect(err).toBeInstanceOf(KeelError);
-          if ((err as KeelError).mayHaveHappened) uncertain.push(key);
-        }
+    const put = async (n: number, writer: number) => {
+      const key = `kill/${writer}/${n}`;
+      try {
+        const { prevKv } = await client.put(key, 'v', { prevKv: true, timeoutMs: 1500 });
+        // A second application of the same put would show here.
+        expect(prevKv).toBeNull();
+        return key;
+      } catch (err) {
+        expect(err).toBeInstanceOf(KeelError);
+        if ((err as KeelError).mayHaveHappened) uncertain.push(key);
+        return undefined;
       }
     };
-    const writers = Promise.all(['a', 'b', 'c', 'd'].map(writer));
-    const more = (count: number) => expect.poll(() => acknowledged.length).toBeGreaterThan(acknowledged.length + count);
+    const writers = new Writers(put, { count: 4 });
     try {
-      await more(100);
+      await writers.waitForMore(100);
       await cluster.kill9(await cluster.leader());
       // The remaining members can answer a few of the pending writes; the others go to the next leader.
-      await more(100);
+      await writers.waitForMore(100);
     } finally {
-      stop = true;
-      await writers;
+      await writers.stop();
     }
     const found = await client.get('kill/', { prefix: true });
-    const byKey = new Map(found.kvs.map((kv) => [kv.key.toString(), kv]));
-    for (const key of acknowledged) expect(byKey.get(key)?.version, key).toBe(1);
+    const stored = found.kvs.map((kv) => kv.key.toString());
+    expectNoneLost(writers.acknowledged, stored, 'the cluster');
     for (const kv of found.kvs) expect(kv.version, kv.key.toString()).toBe(1);
     // A write that was stored but not acknowledged must have been reported as uncertain.
-    const known = new Set([...acknowledged, ...uncertain]);
-    for (const key of byKey.keys()) expect(known.has(key), key).toBe(true);
+    const known = new Set([...writers.acknowledged, ...uncertain]);
+    for (const key of stored) expect(known.has(key), key).toBe(true);
   });
 
   it('a watch sees every revision once while its members are killed in turn and history is compacted (W1)', async () => {

@@ -2,11 +2,11 @@
 /** Gives drawn commands to a local cluster under a writer. Linux and etcdctl judge what `status --json` says. */
 import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { MemberStatus } from '../../src/cluster/status.js';
+import { expectNoneLost, Writers } from '../support/clients/writers.js';
 import { findProgram } from '../support/programs/binaries.js';
 import { until, untilPasses } from '../support/time/until.js';
 import { TESTS_ALL } from '../support/vitest/slow.js';
@@ -152,18 +152,14 @@ async function play(lines: readonly string[], setup: Setup): Promise<void> {
   }
 
   await using client = judge.clientOf(members);
-  const acknowledged: string[] = [];
-  let isWriting = true;
-  const writer = (async () => {
-    for (let i = 0; isWriting; i++, await sleep(20)) {
-      await client.put(`key/${i}`, '', { timeoutMs: 1000 }).then(
-        () => acknowledged.push(`key/${i}`),
-        () => {},
-      );
-    }
-  })();
+  const put = (n: number) =>
+    client.put(`key/${n}`, '', { timeoutMs: 1000 }).then(
+      () => `key/${n}`,
+      () => undefined,
+    );
+  const writers = new Writers(put, { pauseMs: 20 });
   try {
-    await until(() => acknowledged.length > 0, 'a first write');
+    await writers.waitForMore(1);
     for (const line of lines) {
       if (ACCIDENTS.includes(line)) {
         await playAccident(line, cluster, judge);
@@ -184,13 +180,12 @@ async function play(lines: readonly string[], setup: Setup): Promise<void> {
     for (const { name, state } of (await cluster.status()).members)
       if (state === 'down') await cluster.ok(`restart ${name}`);
   } finally {
-    isWriting = false;
-    await writer;
+    await writers.stop();
   }
 
   for (const member of (await cluster.status()).members.filter(({ role }) => role !== 'learner')) {
-    const keys = new Set((await untilPasses(() => judge.etcdctl(member, 'get key/ --prefix --keys-only'))).split('\n'));
-    expect(acknowledged.filter((key) => !keys.has(key))).toEqual([]);
+    const keys = await untilPasses(() => judge.etcdctl(member, 'get key/ --prefix --keys-only'));
+    expectNoneLost(writers.acknowledged, keys.split('\n'), member.name);
   }
   const pids = judge.processes().map(({ pid }) => pid);
   rmSync(cluster.dir, { recursive: true, maxRetries: 10 });

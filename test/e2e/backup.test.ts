@@ -5,12 +5,14 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
+import { Writers } from '../support/clients/writers.js';
 import { describeIsolated, isIsolated } from '../support/network/isolated.js';
 import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl, runProgram } from '../support/programs/ctl.js';
 import { runKeelutl } from '../support/programs/utl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
+import { sleep } from '../support/servers/member-process.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/servers/seaweedfs.js';
 import { untilPasses } from '../support/time/until.js';
 import { TESTS_ALL } from '../support/vitest/slow.js';
@@ -65,21 +67,16 @@ function backedUp(cluster: Cluster, revision: number): Promise<void> {
 }
 
 /** Writes through every member until `stop` is called. */
-function startLoad(cluster: Cluster) {
-  let isOver = false;
-  const stop = async (): Promise<void> => {
-    isOver = true;
-    await Promise.all(writers);
+function startLoad(cluster: Cluster): Writers {
+  const names = [...cluster.names, ...cluster.names];
+  const put = async (i: number, writer: number) => {
+    const [key, value] = [`/app/${writer}/${i % 50}`, String(i).padEnd(i % 20 === 0 ? 6000 : 100)];
+    const { ok } = await cluster.client(names[writer]!).run({ kind: 'put', key, value, lease: '0' } as never, 10_000);
+    if (!ok) await sleep(50);
+    return ok ? key : undefined;
   };
-  const load = { acknowledged: 0, stop };
-  const writers = [...cluster.members, ...cluster.members].map(async ({ name }, writer) => {
-    for (let i = 0; !isOver; i++) {
-      const [key, value] = [`/app/${writer}/${i % 50}`, String(i).padEnd(i % 20 === 0 ? 6000 : 100)];
-      const { ok } = await cluster.client(name).run({ kind: 'put', key, value, lease: '0' } as never, 10_000);
-      if (ok) load.acknowledged++;
-      else await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  });
+  const load = new Writers(put, { count: names.length });
+  onTestFinished(() => load.stop());
   return load;
 }
 
@@ -112,11 +109,6 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
     await withApiServer(cluster, async (api) => expect((await api.call('POST', SECRETS, SECRET)).status).toBe(201));
 
     const load = startLoad(cluster);
-    onTestFinished(load.stop);
-    const write = (count: number) => {
-      const until = load.acknowledged + count;
-      return untilPasses(() => expect(load.acknowledged).toBeGreaterThan(until), WAIT);
-    };
     await ctl(cluster, 'role', 'add', 'reader');
     await ctl(cluster, 'user', 'add', 'ada:secret');
     await ctl(
@@ -126,14 +118,14 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
       'x',
       `--lease=${(await ctl(cluster, 'lease', 'grant', '3600')).split(' ')[1]}`,
     );
-    await write(300);
+    await load.waitForMore(300, WAIT.timeout);
     await ctl(cluster, 'compaction', '100', '--physical');
     const logs: string[] = [];
     for (let i = 0; i < 2; i++) {
       const leader = await cluster.leader();
       await cluster.kill9(leader);
       logs.push(cluster.member(leader).process.log());
-      await write(300);
+      await load.waitForMore(300, WAIT.timeout);
       await cluster.restart(leader);
     }
     await load.stop();
@@ -215,7 +207,6 @@ if (!isIsolated()) {
     const recorded = await hashOf(`${old}utl`, before, 'old.db');
 
     const load = startLoad(cluster);
-    onTestFinished(load.stop);
     // The leader goes second, so that an old member leads a new one, and maybe the other way round.
     const leader = await cluster.leader();
     const [first, last] = cluster.members.filter(({ name }) => name !== leader);

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import type { RawClient } from '../support/clients/raw-client.js';
+import { expectNoneLost } from '../support/clients/writers.js';
 import { freePorts } from '../support/network/ports.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
@@ -91,7 +92,8 @@ export const PLACES: Record<string, Place> = {
 export class FailpointCluster {
   readonly cluster: Cluster;
   readonly #ports: ReadonlyMap<string, number>;
-  readonly #acknowledged = new Map<string, string>();
+  /** The acknowledged writes, each as `key=value`. */
+  readonly #acknowledged: string[] = [];
   #serial = 0;
 
   private constructor(cluster: Cluster, ports: ReadonlyMap<string, number>) {
@@ -133,6 +135,8 @@ export class FailpointCluster {
   async panicAt(failpoint: string): Promise<void> {
     const { at, by } = PLACES[failpoint]!;
     const { cluster } = this;
+    // The check needs an acknowledged write, and all those around the panic may fail.
+    while (this.acknowledged === 0) await this.write(cluster.names[0]!);
     const leader = await cluster.leader();
     const target = at === 'leader' ? leader : cluster.names.find((name) => name !== leader)!;
     const { process } = cluster.member(target);
@@ -164,7 +168,7 @@ export class FailpointCluster {
     const key = `w/${serial}`;
     const op = { kind: 'put' as const, key, value: `v${serial}`, lease: '0', prev: false };
     const result = await this.cluster.client(name).run(op, 1000);
-    if (result.ok) this.#acknowledged.set(key, op.value);
+    if (result.ok) this.#acknowledged.push(`${key}=${op.value}`);
     else await sleep(30);
   }
 
@@ -177,9 +181,8 @@ export class FailpointCluster {
       const all = { kind: 'range' as const, key: 'w/', rangeEnd: 'w0', revision: 0, serializable: false };
       const read = await client.run(all, 5000);
       if (!read.ok || read.value.kind !== 'range') throw new Error(`no read of ${name}: ${JSON.stringify(read)}`);
-      const has = new Map(read.value.kvs.map((kv) => [kv.key, kv.value]));
-      const lost = [...this.#acknowledged].filter(([key, value]) => has.get(key) !== value);
-      expect(lost, `lost at ${name}`).toEqual([]);
+      const stored = read.value.kvs.map(({ key, value }) => `${key}=${value}`);
+      expectNoneLost(this.#acknowledged, stored, name);
       const hash = await client.hashKv(revision);
       hashes.add(hash.ok ? hash.value.hash : -1);
     }
@@ -188,7 +191,7 @@ export class FailpointCluster {
   }
 
   get acknowledged(): number {
-    return this.#acknowledged.size;
+    return this.#acknowledged.length;
   }
 
   /** Kills a member, writes until its log cannot be continued, and starts it with these settings. */

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { expectNoneLost, Writers } from '../support/clients/writers.js';
 import { importEach, importUnderLoad } from '../support/import/in-place.js';
 import {
   checksums,
@@ -202,25 +203,23 @@ describe('the import', { ...skipFor(missingProgram('etcd')), timeout: 900_000 },
         const api = await ApiServer.start(cluster.endpoints);
         server = api;
         const maps = '/api/v1/namespaces/default/configmaps';
-        const [created, told]: [string[], string[]] = [[], []];
+        const told: string[] = [];
         api.watch(`${maps}?watch=1`, told);
-        let isWriting = true;
-        const writer = (async () => {
-          for (; isWriting; await sleep(30)) {
-            const name = `map-${created.length}`;
-            const { status } = await api.call('POST', maps, { metadata: { name } }).catch(() => ({ status: 0 }));
-            // A create whose answer was lost with a member may have taken place.
-            if (status === 201 || status === 409) created.push(name);
-          }
-        })();
-        await importEach(cluster, async () => {
-          for (const goal = created.length + 30; created.length < goal; ) await sleep(100);
-        }).finally(() => {
-          isWriting = false;
-        });
-        await writer;
+        let next = 0;
+        const create = async () => {
+          const name = `map-${next}`;
+          const { status } = await api.call('POST', maps, { metadata: { name } }).catch(() => ({ status: 0 }));
+          // A create whose answer was lost with a member may have taken place.
+          if (status !== 201 && status !== 409) return undefined;
+          next++;
+          return name;
+        };
+        const writers = new Writers(create, { pauseMs: 30 });
+        await importEach(cluster, () => writers.waitForMore(30, 300_000)).finally(() => writers.stop());
+        const created = writers.acknowledged;
         const { items } = (await api.call('GET', maps)).body;
-        expect(items.map(({ metadata }: any) => metadata.name)).toEqual(expect.arrayContaining(created));
+        const stored = items.map(({ metadata }: any) => metadata.name);
+        expectNoneLost(created, stored, 'kube-apiserver');
         await expect.poll(() => told.slice(0, created.length)).toEqual(created);
         await expect.poll(() => hashesAtRest(cluster)).toHaveLength(1);
       } finally {
