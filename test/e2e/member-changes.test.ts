@@ -97,10 +97,23 @@ describe('membership changes in a cluster of three', skipFor(reason), () => {
   });
 
   it('three concurrent membership changes run one after the other', async () => {
-    const ids = [...voters.values()] as [bigint, bigint, bigint];
-    const own = cluster.members.map(({ peerPort }) => `http://127.0.0.1:${peerPort}`);
-    const byName = cluster.names.map((name) => voters.get(name) as bigint);
-    await Promise.all(ids.map((_, i) => client.cluster.memberUpdate(byName[i] as bigint, [own[i] as string])));
+    const { members } = await client.cluster.memberList();
+    const changes = await Promise.all(
+      members.map(async ({ id, peerUrls }) => {
+        const secondUrl = peerUrls[0]!.replace('127.0.0.1', 'localhost');
+        const response = await client.cluster.memberUpdate(id, [...peerUrls, secondUrl]);
+        const changed = response.members.filter((member) => member.peerUrls.length === 2);
+        return { id, shown: new Set(changed.map((member) => member.id)) };
+      }),
+    );
+    // Each response lists the members right after its change, so it shows that change and all earlier ones.
+    const applied = new Set<bigint>();
+    for (const { id, shown } of changes.toSorted((a, b) => a.shown.size - b.shown.size)) {
+      applied.add(id);
+      expect(shown).toEqual(applied);
+    }
+    expect(applied).toEqual(new Set(voters.values()));
+    for (const { id, peerUrls } of members) await client.cluster.memberUpdate(id, peerUrls);
   });
 
   it('only the leader can transfer leadership', async () => {
