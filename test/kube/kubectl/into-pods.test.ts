@@ -121,8 +121,10 @@ const suites = (kubectl: () => Kubectl): void => {
   });
 
   test('exec does not wait for background processes', async () => {
-    const left = await kubectl().run(`exec p -- sh -c 'sleep 100 & echo $!'`);
-    await kubectl().run(`exec p -- sh -c 'kill ${left.trim()}'`);
+    // The background process cannot end before the last command reads from the pipe.
+    await kubectl().run('exec p -- mkfifo /data/pipe');
+    expect(await kubectl().run(`exec p -- sh -c 'echo alive > "$0" & echo started' /data/pipe`)).toBe('started\n');
+    expect(await kubectl().run('exec p -- cat /data/pipe')).toBe('alive\n');
   });
 
   test('exec -it: a terminal on both sides', skipFor(!onPath('script') && 'no script on PATH'), async () => {
