@@ -97,10 +97,10 @@ async function restartTwice(old: string | undefined): Promise<void> {
       await expect.poll(storageVersion).toBe(minorPlus(STORAGE_VERSION, -1));
     }
     for (const name of cluster.names) {
-      const before = reads + writes;
+      const before = writes;
       await new Promise((done) => setTimeout(done, PAUSE_MS));
-      // The load continued while the previous member restarted.
-      await expect.poll(() => reads + writes).toBeGreaterThan(before);
+      // Writes are acknowledged again after the previous member's restart.
+      await expect.poll(() => writes).toBeGreaterThan(before);
       expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
       if (old) cluster.member(name).process.spec.program = round === 0 ? KEEL_PROGRAM : old;
       await cluster.restart(name);
