@@ -5,7 +5,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { blocksOf, LONG_PAGES, pages, stepsOf } from '../support/docs/docs.js';
+import { blocksOf, LONG_PAGES, PASTED_PAGES, pages, stepsOf } from '../support/docs/docs.js';
 import { run } from '../support/docs/docs-shell.js';
 import { missing } from '../support/programs/binaries.js';
 import { skipFor } from '../support/vitest/tiers.js';
@@ -16,17 +16,18 @@ test.each(pages())('%s marks the kind of each code block', (page) => {
   for (const { line, language } of blocksOf(page)) expect(language, `${page}:${line}`).not.toBe('');
 });
 
-test.each(['README.md', 'docs/tutorial.md'])(
+test.each([...PASTED_PAGES, 'docs/tutorial.md'])(
   'the commands of %s have no comments, which zsh takes for arguments',
   (page) => {
     const lines = blocksOf(page).flatMap(({ language, text }) => (language === 'sh' ? text.split('\n') : []));
-    expect(lines.length).toBeGreaterThan(4);
+    expect(lines.length).toBeGreaterThan(2);
     expect(lines.filter((line) => /(^|\s)#/.test(line))).toEqual([]);
   },
 );
 
 describe("the manual's commands", skipFor(lacking), () => {
-  const runnable = pages().filter((page) => stepsOf(page).length > 0 && !LONG_PAGES.has(page));
+  const elsewhere = new Set([...LONG_PAGES.keys(), ...PASTED_PAGES]);
+  const runnable = pages().filter((page) => stepsOf(page).length > 0 && !elsewhere.has(page));
   test('the manual has tested commands on several pages', () => expect(runnable.length).toBeGreaterThan(1));
   test.each(runnable)('%s', async (page) => run(stepsOf(page)));
 });

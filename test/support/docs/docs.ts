@@ -43,6 +43,9 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ],
 ]);
 
+/** Pages whose commands need a clone, or run until Ctrl-C. test/docs/pasted.test.ts runs them. */
+export const PASTED_PAGES = ['README.md', 'docs/store/keelctl.md', 'docs/store/fault-tests.md'] as const;
+
 /** The pages that people read, by their paths from the root. */
 export function pages(): string[] {
   const docs = readdirSync(join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })

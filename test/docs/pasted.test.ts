@@ -1,0 +1,113 @@
+// @module-tag extended
+/**
+ * Runs the pages that a newcomer pastes into a clone. Each line runs as the page has it, unless a table below adapts it to
+ * free ports, to a short duration, or to a shell in which nobody presses Ctrl-C.
+ */
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import type { PASTED_PAGES, Step } from '../support/docs/docs.js';
+import { stepsOf } from '../support/docs/docs.js';
+import { run } from '../support/docs/docs-shell.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { needs } from '../support/vitest/tiers.js';
+
+const TIMEOUT = { timeout: 600_000 };
+
+/** What runs in place of a line of a page, and what its block must print besides the output that the page shows. */
+interface Adaptation {
+  readonly runs?: (line: string) => string;
+  readonly prints?: readonly string[];
+}
+
+/** Returns the steps of a page with its lines adapted. The page must have each line that is named. */
+function adaptedSteps(page: (typeof PASTED_PAGES)[number], adaptations: Record<string, Adaptation>): Step[] {
+  const steps = stepsOf(page);
+  const allLines = steps.flatMap(({ block }) => block.text.split('\n'));
+  expect(allLines).toEqual(expect.arrayContaining(Object.keys(adaptations)));
+  return steps.map(({ block, prints }) => {
+    const lines = block.text.split('\n');
+    const text = lines.map((line) => adaptations[line]?.runs?.(line) ?? line).join('\n');
+    return {
+      block: { ...block, text },
+      prints: [...prints, ...lines.flatMap((line) => adaptations[line]?.prints ?? [])],
+    };
+  });
+}
+
+function setupStep(text: string): Step {
+  return { block: { page: 'the setup', line: 1, language: 'sh', text, notRun: undefined }, prints: [] };
+}
+
+/** Makes the test's directory stand for a clone. Its cluster has free ports, and npm runs the scripts of the repository. */
+const CLONE = [
+  ...stepsOf('test/docs/steps/tutorial-setup.md'),
+  setupStep(`ln -s '${REPO_ROOT}/dist' dist`),
+  setupStep(`npm() { command npm --no-update-notifier --prefix '${REPO_ROOT}' "$@"; }`),
+];
+
+const OWN_CLUSTER = '--config "$PWD/cluster.config.json"';
+const PLANT = 'npm run suite -- planted --only live-watch-includes-end --explain';
+/** With two threads, either may be the first to find the bug. */
+const onOneCore = (line: string): string => `${line} --cores 1`;
+
+// The first run of a suite compiles the suites, which can take longer than a step may.
+beforeAll(async () => {
+  await promisify(execFile)(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), 'faults', '--help']);
+}, TIMEOUT.timeout);
+
+test('the README has at most 800 words', () => {
+  expect(readFileSync(join(REPO_ROOT, 'README.md'), 'utf8').match(/\S+/g)!.length).toBeLessThanOrEqual(800);
+});
+
+test('the commands of the README do what it says', { ...needs('kubectl'), ...TIMEOUT }, async () => {
+  const steps = adaptedSteps('README.md', {
+    'npm start': {
+      runs: (line) =>
+        `${line} -- ${OWN_CLUSTER} >start.log 2>&1 &\nuntil grep -s 'keel: leader' start.log; do sleep 0.2; done; cat start.log`,
+      prints: ['... open http://127.0.0.1:2379/ui/'],
+    },
+    'sleep 5': { runs: () => "until keel cluster status | grep '^leader'; do sleep 0.2; done" },
+    'node dist/cli/keel.js cluster status': { prints: ['leader infra... is cut from the others'] },
+    'node dist/cli/keel.js cluster heal': { prints: ['all faults have ended'] },
+    'node dist/cli/keelctl.js put /app/greeting hello': {
+      runs: (line) => `export ETCDCTL_ENDPOINTS=127.0.0.1:2379\n${line}`,
+    },
+    'node dist/cli/keelctl.js get /app/greeting': { prints: ['hello'] },
+    'node dist/cli/keelctl.js history /app/greeting': { prints: ['revision ... created /app/greeting'] },
+    'node dist/cli/keelctl.js member list': { prints: ['..., started, infra3, ...'] },
+    'npm run test:faults': { runs: (line) => `${line} -- --seed 1 --runs 1`, prints: ['PASSED: 7 runs ...'] },
+    [PLANT]: { runs: onOneCore, prints: ['the watch of ... gets a wrong response'] },
+    'node dist/cli/keel.js bench': {
+      runs: (line) => `${line} --duration 300ms --clients 4`,
+      prints: ['puts/s ...', '99 %, ms ...'],
+    },
+    'npm start -- --detach --kube': { runs: (line) => `${line} ${OWN_CLUSTER} --kube-secure-port=0` },
+    'kubectl rollout status deployment/web': { prints: ['deployment "web" successfully rolled out'] },
+  });
+  await run([...CLONE, ...steps]);
+});
+
+test('the commands of docs/store/keelctl.md print what it shows', TIMEOUT, async () => {
+  const steps = adaptedSteps('docs/store/keelctl.md', {
+    'keelctl watch /app/db/ --prefix --rev 1': {
+      runs: (line) =>
+        `${line} >watch.log &\nuntil grep -qs DELETE watch.log; do sleep 0.2; done; kill $!; cat watch.log`,
+    },
+  });
+  await run([...CLONE, setupStep('keel cluster up --detach'), ...steps]);
+});
+
+test('the commands of docs/store/fault-tests.md print what it shows', TIMEOUT, async () => {
+  const steps = adaptedSteps('docs/store/fault-tests.md', {
+    // The README's test runs all layers. This is the page's replay command, which passes without the bug.
+    'npm run test:faults': {
+      runs: (line) => `${line} -- --only state --seed 535203587 --runs 1`,
+      prints: ['PASSED: ...'],
+    },
+    [PLANT]: { runs: onOneCore },
+  });
+  await run([...CLONE, ...steps]);
+});
