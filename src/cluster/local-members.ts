@@ -5,7 +5,7 @@ import type { MemberView } from './cluster-view.js';
 import { ClusterView, isRunning } from './cluster-view.js';
 import { Faults } from './faults.js';
 import { callMember } from './member-channel.js';
-import type { ProcessState } from './member-process.js';
+import type { Exit, ProcessState } from './member-process.js';
 import { MemberProcess } from './member-process.js';
 import { statusLine } from './status.js';
 import type { StoredMember } from './stored-members.js';
@@ -13,7 +13,7 @@ import { isSameMember } from './stored-members.js';
 
 export interface MemberEvents {
   onLine(name: string, line: string): void;
-  onExit(name: string, how: string, was: ProcessState): void;
+  onExit(name: string, exit: Exit, was: ProcessState): void;
 }
 
 interface LocalMember {
@@ -81,7 +81,7 @@ export class LocalMembers {
       name,
       this.#command,
       (line) => this.#events.onLine(name, line),
-      (how, was) => this.#events.onExit(name, how, was),
+      (exit, was) => this.#events.onExit(name, exit, was),
     );
     this.#members.set(name, { settings, process, storedUrls: [] });
   }
@@ -184,12 +184,12 @@ async function whyDown(process: MemberProcess): Promise<string> {
   const { name, failure } = process;
   if (failure === null) return `${name} was stopped by another command`;
   // A member ends without an error only when it has been removed.
-  if (failure === 'status 0')
+  if (failure.code === 0)
     return `${name} was removed from the cluster; "keel cluster remove ${name}" deletes it from the file`;
-  const lines = failure.startsWith('status') ? await process.lastLines() : [];
+  const lines = failure.code === null ? [] : await process.lastLines();
   const logged = lines.map((line) => /^\{.*?"error":("(?:[^"\\]|\\.)*")/.exec(line)?.[1]).findLast(Boolean);
   const reason = logged === undefined ? lines.find((line) => !line.startsWith('{')) : JSON.parse(logged);
-  return `${name} has ended with ${failure}${reason ? `: ${reason}` : ''}`;
+  return `${name} has ended with ${failure.how}${reason ? `: ${reason}` : ''}`;
 }
 
 /** Logs only warnings, unless the configuration file or a variable sets the log level. */

@@ -6,6 +6,14 @@ import { SERVES, SUPERVISED } from './member-channel.js';
 
 export type ProcessState = 'down' | 'starting' | 'up' | 'stopping';
 
+/** How a process has ended. */
+export interface Exit {
+  /** Null if a signal has ended the process, or it could not be started. */
+  readonly code: number | null;
+  /** For messages: `status 1`, `signal SIGKILL`, or why the process could not be started. */
+  readonly how: string;
+}
+
 const LAST_LINES = 30;
 
 /** Runs a member as a child process. `onLine` gets each line of its output. */
@@ -13,11 +21,11 @@ export class MemberProcess {
   readonly name: string;
   readonly #command: readonly string[];
   readonly #onLine: (line: string) => void;
-  readonly #onExit: (how: string, was: ProcessState) => void;
+  readonly #onExit: (exit: Exit, was: ProcessState) => void;
   #child: ChildProcess | null = null;
   #state: ProcessState = 'down';
   #exited: Promise<void> = Promise.resolve();
-  #failure: string | null = null;
+  #failure: Exit | null = null;
   #lines: string[] = [];
   #outputEnded: Promise<unknown> = Promise.resolve();
 
@@ -25,7 +33,7 @@ export class MemberProcess {
     name: string,
     command: readonly string[],
     onLine: (line: string) => void,
-    onExit: (how: string, was: ProcessState) => void,
+    onExit: (exit: Exit, was: ProcessState) => void,
   ) {
     this.name = name;
     this.#command = command;
@@ -46,7 +54,7 @@ export class MemberProcess {
   }
 
   /** How the last run has ended, if nobody has asked it to. */
-  get failure(): string | null {
+  get failure(): Exit | null {
     return this.#failure;
   }
 
@@ -83,17 +91,19 @@ export class MemberProcess {
       if (this.#child === child && this.#state === 'starting' && message === SERVES) this.#state = 'up';
     });
     this.#exited = new Promise((resolve) => {
-      const over = (how: string): void => {
+      const over = (exit: Exit): void => {
         if (this.#child !== child) return;
         const was = this.#state;
         this.#child = null;
         this.#state = 'down';
-        if (was !== 'stopping') this.#failure = how;
-        this.#onExit(how, was);
+        if (was !== 'stopping') this.#failure = exit;
+        this.#onExit(exit, was);
         resolve();
       };
-      child.once('error', (err) => over(err.message));
-      child.once('exit', (code, signal) => over(signal === null ? `status ${code}` : `signal ${signal}`));
+      child.once('error', (err) => over({ code: null, how: err.message }));
+      child.once('exit', (code, signal) =>
+        over({ code, how: signal === null ? `status ${code}` : `signal ${signal}` }),
+      );
     });
   }
 

@@ -6,7 +6,7 @@ import type { ControlRequest } from './control.js';
 import { listenControl } from './control.js';
 import { awaitService, cut, endMember, heal, pause, resume, slow } from './fault-commands.js';
 import { LocalMembers } from './local-members.js';
-import type { ProcessState } from './member-process.js';
+import type { Exit, ProcessState } from './member-process.js';
 import { add, remove } from './membership.js';
 import { restart } from './restart.js';
 import { mustNotRun, OwnRunFile, runFilePath } from './run-file.js';
@@ -65,7 +65,7 @@ export class Supervisor {
         if (this.#stopping === null || !line.startsWith('{"level":"warn"'))
           options.write(`${name.padEnd(width)} | ${line}`);
       },
-      onExit: (name, how, was) => this.#onExit(name, how, was),
+      onExit: (name, exit, was) => this.#onExit(name, exit, was),
     });
     this.ended = new Promise((resolve) => {
       this.#ended = resolve;
@@ -169,11 +169,11 @@ export class Supervisor {
     return null;
   }
 
-  #onExit(name: string, how: string, was: ProcessState): void {
+  #onExit(name: string, { code, how }: Exit, was: ProcessState): void {
     const { write } = this.#options;
     const wasFirstRun = this.#inFirstRun.delete(name);
     // A member ends without an error only when it has been removed.
-    const wasRemoved = how === 'status 0';
+    const wasRemoved = code === 0;
     if (was === 'stopping') return write(`keel: ${name} ended`);
     if (was === 'up' || !wasFirstRun) {
       if (wasRemoved) return write(`keel: ${name} ended, because it was removed from the cluster`);

@@ -74,7 +74,7 @@ export class KeptProcess {
     const isOver = await poll(async () => !this.isRunning || (await isReady()) || undefined);
     const { name, failure } = this.#process;
     if (isOver && failure === null) return;
-    const reason = isOver ? `${name} ended with ${failure}` : `${name} is not ready after ${WAIT_MS / 1000} s`;
+    const reason = isOver ? `${name} ended with ${failure!.how}` : `${name} is not ready after ${WAIT_MS / 1000} s`;
     throw new Error([reason, ...(await this.#process.lastLines())].join('\n'));
   }
 }
