@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import { KV } from '../../../base/wire/index.js';
+import { GrpcCode } from '../../../client/index.js';
 import { connect } from '../connect.js';
 import type { Call, CallError, LoadConnection } from '../connection.js';
 import type { PutsLoad } from '../options.js';
@@ -11,7 +12,6 @@ const CLIENTS_PER_CONNECTION = 20;
 const RECONNECT_MS = 100;
 /** The load begins without the connections that take longer to open. */
 const CONNECT_MS = 5000;
-const UNAUTHENTICATED = 16;
 
 interface Link {
   readonly connection: LoadConnection;
@@ -149,7 +149,7 @@ export class ConnectionPool {
       if (link.state === 'ready') {
         this.#busyClients--;
         if (connection.inFlight === this.#share - 1) this.#available?.push(link);
-        if (error?.code === UNAUTHENTICATED) void this.#logIn();
+        if (error?.code === GrpcCode.UNAUTHENTICATED) void this.#logIn();
       }
       this.onEnd(call, error, link.silentSince);
     };

@@ -1,3 +1,4 @@
+import { GrpcCode } from '../../../client/index.js';
 import type { CallError } from '../connection.js';
 import type { PutsLoad } from '../options.js';
 import type { Site } from '../work.js';
@@ -5,8 +6,13 @@ import type { Site } from '../work.js';
 const KEY_DIGITS_MIN = 4;
 /** An older etcd loads the values of a page even if only the keys are asked for. */
 const PAGE = { keys: 5000, bytes: 32 << 20 };
-/** InvalidArgument, PermissionDenied, FailedPrecondition and Unauthenticated. A put that exceeds the quota may still be applied. */
-const NEVER_APPLIED = new Set<number | null>([3, 7, 9, 16]);
+/** A put that exceeds the quota may still be applied. */
+const NEVER_APPLIED = new Set<number | null>([
+  GrpcCode.INVALID_ARGUMENT,
+  GrpcCode.PERMISSION_DENIED,
+  GrpcCode.FAILED_PRECONDITION,
+  GrpcCode.UNAUTHENTICATED,
+]);
 
 export interface VersionCheck {
   /** Acknowledged puts that the store does not have. */
