@@ -29,7 +29,7 @@ const ANSWER_MS = 3000;
 const WAIT_MS = 60_000;
 const POLL_MS = 50;
 
-/** The members of the running local cluster, with their processes and their faults. */
+/** The members of the local cluster or of keel/testing, with their processes and their faults. */
 export class LocalMembers {
   readonly faults = new Faults(() =>
     [...this.#members].map(([name, { settings, process, storedUrls }]) => {
@@ -124,16 +124,22 @@ export class LocalMembers {
     await Promise.all([...this.#members.keys()].map((name) => this.stop(name)));
   }
 
+  /** Kills all members, and lets none start again. */
+  async killAll(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#members.values()].map(({ process }) => process.kill()));
+  }
+
   #mustBeOpen(): void {
     if (this.#isClosed) throw new Error('the cluster is being stopped');
   }
 
   /** Asks the members over their IPC channels, which need no login. */
-  async view(): Promise<ClusterView> {
+  async view(answerMs = ANSWER_MS): Promise<ClusterView> {
     const viewOf = async (member: LocalMember): Promise<MemberView> => {
       const { settings, process } = member;
       const stateOf = () => (this.faults.isPaused(settings.name) ? 'paused' : process.state);
-      const report = isRunning(stateOf()) ? await callMember(process.child, ANSWER_MS, 'report') : null;
+      const report = isRunning(stateOf()) ? await callMember(process.child, answerMs, 'report') : null;
       member.storedUrls = report?.members.find(({ id }) => id === report.id)?.peerUrls ?? member.storedUrls;
       const state = stateOf() === 'up' && report === null ? 'unreachable' : stateOf();
       return { ...settings, state, pid: process.pid ?? null, report };

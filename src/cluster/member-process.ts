@@ -32,8 +32,8 @@ export class MemberProcess {
   constructor(
     name: string,
     command: readonly string[],
-    onLine: (line: string) => void,
-    onExit: (exit: Exit, was: ProcessState) => void,
+    onLine: (line: string) => void = () => {},
+    onExit: (exit: Exit, was: ProcessState) => void = () => {},
   ) {
     this.name = name;
     this.#command = command;

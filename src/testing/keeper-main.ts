@@ -3,32 +3,35 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
+import { MemberProcess } from '../cluster/member-process.js';
 import { ClientLinks } from './client-links.js';
 import type { KeeperApi, KeeperReply, KeeperRequest } from './keeper-api.js';
 import { KeptCluster } from './kept-cluster.js';
-import { KeptProcess } from './kept-process.js';
+import { KEEL } from './kept-process.js';
 
 ignoreUserSignals();
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-'));
 const cluster = new KeptCluster(dir);
+const { members } = cluster;
+const kube = new MemberProcess('keel kube', [...KEEL, 'kube']);
 const links = new ClientLinks();
 
 const api: KeeperApi = {
   startCluster: (size, flags) => cluster.start(size, flags),
   leader: () => cluster.leader(),
-  kill: (name) => cluster.process(name).kill(),
+  kill: (name) => members.get(name).process.kill(),
   restart: (name) => cluster.restart(name),
-  pause: (name) => cluster.faults.pause(name),
+  pause: (name) => members.faults.pause(name),
   resume: (name) => cluster.resume(name),
-  pid: async (name) => cluster.process(name).pid,
-  log: async (name) => cluster.process(name).log,
+  pid: async (name) => members.get(name).process.pid,
+  log: async (name) => cluster.log(name),
   openLink: () => links.open(cluster.endpoints),
   setLink: async (link, isCut) => links.set(link, isCut),
-  cut: (name, peer, options) => cluster.faults.cut(name, peer ?? undefined, options),
-  slow: (name, options) => cluster.faults.slow(name, options),
+  cut: (name, peer, options) => members.faults.cut(name, peer ?? undefined, options),
+  slow: (name, options) => members.faults.slow(name, options),
   heal: () => cluster.heal(),
-  startKube: async (flags) => (await import('./kept-kube.js')).startKeptKube(dir, flags),
+  startKube: async (flags) => (await import('./kept-kube.js')).startKeptKube(kube, dir, flags),
 };
 
 process.on('message', ({ id, method, args }: KeeperRequest) => {
@@ -40,7 +43,7 @@ process.on('message', ({ id, method, args }: KeeperRequest) => {
 });
 
 async function cleanUp(): Promise<void> {
-  await KeptProcess.killAll();
+  await Promise.all([members.killAll(), kube.kill()]);
   // Windows releases the files of a killed process a moment later.
   rmSync(dir, { recursive: true, force: true, maxRetries: 10 });
   process.exit(0);

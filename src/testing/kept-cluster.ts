@@ -1,159 +1,123 @@
 import { randomUUID } from 'node:crypto';
-import { get } from 'node:http';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { majority } from '../base/util/majority.js';
-import { Faults } from '../cluster/faults.js';
+import { isRunning } from '../cluster/cluster-view.js';
+import { LocalMembers } from '../cluster/local-members.js';
+import { callMember } from '../cluster/member-channel.js';
 import type { Flags, MemberInfo } from './keeper-api.js';
-import { KeptProcess, poll } from './kept-process.js';
+import { KEEL, poll, untilReady } from './kept-process.js';
 import { PortBlock } from './ports.js';
 
 /** Above the ports of `npm start`, below the node ports of Services. */
 const PORTS = { first: 24_000, blocks: 250, size: 24 };
 const PROBE_MS = 1000;
+const LOG_LINES_MAX = 10_000;
 
-interface Member extends MemberInfo {
-  readonly process: KeptProcess;
-  readonly peerUrls: readonly string[];
-}
-
-/** Members in the keeper's process. They are asked through their health checks, which need no login. */
+/** Members in the keeper's process. They run as those of the local cluster do, but the waits and errors are keel/testing's. */
 export class KeptCluster {
-  readonly #dir: string;
-  readonly #members = new Map<string, Member>();
-  readonly faults = new Faults(() =>
-    [...this.#members.values()].map(({ name, peerUrls, process }) => ({ name, peerUrls, child: process.child })),
-  );
+  readonly members: LocalMembers;
+  /** The lines of all runs of each member. A log is cut to the limit when it has twice as many. */
+  readonly #logs = new Map<string, string[]>();
 
-  constructor(dir: string) {
-    this.#dir = dir;
+  constructor(dataDir: string) {
+    this.members = new LocalMembers({ file: '', dataDir, members: [] }, [...KEEL, 'server'], {
+      onLine: (name, line) => {
+        const log = this.#logs.get(name)!;
+        if (log.push(`${line}\n`) > 2 * LOG_LINES_MAX) this.#logs.set(name, log.slice(-LOG_LINES_MAX));
+      },
+      onExit: () => {},
+    });
   }
 
-  async start(size: number, flags: Flags): Promise<MemberInfo[]> {
-    const ports = await new PortBlock(PORTS).take(size * 2);
-    const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
-    const peerUrl = (name: string) => urlOf(ports[size + names.indexOf(name)]!);
-    const token = randomUUID();
-    const infos = names.map((name, i) => ({ name, endpoint: urlOf(ports[i]!), dataDir: join(this.#dir, name) }));
-    for (const info of infos) {
-      const process = new KeptProcess(info.name, 'server', {
-        'log-level': 'warn',
-        'initial-cluster-token': token,
-        ...flags,
-        name: info.name,
-        'data-dir': info.dataDir,
-        'listen-client-urls': info.endpoint,
-        'advertise-client-urls': info.endpoint,
-        'listen-peer-urls': peerUrl(info.name),
-        'initial-advertise-peer-urls': peerUrl(info.name),
-        'initial-cluster': names.map((name) => `${name}=${peerUrl(name)}`).join(),
-      });
-      this.#members.set(info.name, { ...info, process, peerUrls: [peerUrl(info.name)] });
-      process.start();
+  async start(size: number, given: Flags): Promise<MemberInfo[]> {
+    const urls = (await new PortBlock(PORTS).take(size * 2)).map((port) => `http://127.0.0.1:${port}`);
+    const flags: Record<string, string> = { 'initial-cluster-token': randomUUID() };
+    for (const [flag, value] of Object.entries(given)) flags[flag] = String(value);
+    const infos = urls.slice(0, size).map((endpoint, i) => {
+      const name = `m${i + 1}`;
+      return { name, endpoint, dataDir: join(this.members.config.dataDir, name) };
+    });
+    for (const [i, { name, endpoint, dataDir }] of infos.entries()) {
+      this.members.set({ name, dataDir, clientUrls: [endpoint], peerUrls: [urls[size + i]!], flags });
+      this.#logs.set(name, []);
     }
-    await Promise.all([...this.#members.values()].map((member) => this.#ready(member)));
+    for (const name of this.#names) this.members.start(name);
+    await this.#untilReady(this.#names);
     return infos;
   }
 
   /** A leader that is cut off keeps its title for a while; only the true one can serve a linearizable read. */
   async leader(): Promise<string> {
-    const leads = async (member: Member) => /^etcd_server_is_leader 1/m.test(await ask(member, '/metrics'));
-    const name = await poll(async () => {
-      const candidates = this.#running().filter((member) => this.#reachesQuorum(member));
-      for (const member of candidates) {
-        if ((await leads(member)) && (await reads(member)) && (await leads(member))) return member.name;
-      }
-      return undefined;
+    const claimant = async () => (await this.members.view(PROBE_MS)).leader?.name;
+    const leader = await poll(async () => {
+      const name = await claimant();
+      return name !== undefined && (await this.#reads(name)) && (await claimant()) === name ? name : undefined;
     });
-    if (name !== undefined) return name;
+    if (leader !== undefined) return leader;
     throw new Error(
       `no leader within a minute: ${this.#describe()}. A leader needs a majority: restart(), resume() or heal()`,
     );
   }
 
   get endpoints(): string[] {
-    return [...this.#members.values()].map(({ endpoint }) => endpoint);
+    return this.members.config.members.flatMap(({ clientUrls }) => clientUrls);
   }
 
-  process(name: string): KeptProcess {
-    return this.#members.get(name)!.process;
+  log(name: string): string {
+    return this.#logs.get(name)!.slice(-LOG_LINES_MAX).join('');
   }
 
   async resume(name: string): Promise<void> {
-    await this.faults.resume(name);
-    await Promise.all(this.#running().map((member) => this.#ready(member)));
+    await this.members.faults.resume(name);
+    await this.#untilReady(this.#running());
   }
 
   async restart(name: string): Promise<void> {
-    const member = this.#members.get(name)!;
-    await member.process.kill();
-    member.process.start();
-    await this.faults.send();
-    await Promise.all([...new Set([member, ...this.#running()])].map((member) => this.#ready(member)));
+    await this.members.get(name).process.kill();
+    this.members.start(name);
+    await this.#untilReady(this.#running());
   }
 
   async heal(): Promise<void> {
-    await this.faults.heal({ resumes: false });
-    await Promise.all(this.#running().map((member) => this.#ready(member)));
+    await this.members.faults.heal({ resumes: false });
+    await this.#untilReady(this.#running());
   }
 
-  /** Waits until the member serves. Without a quorum or behind a cut it may never, and only has to listen. */
-  #ready(member: Member): Promise<void> {
-    return member.process.ready(() =>
-      this.#cutFrom(member).length === 0 && this.#reachesQuorum(member)
-        ? member.process.serves && reads(member)
-        : listens(member),
-    );
+  async #untilReady(names: readonly string[]): Promise<void> {
+    await Promise.all(names.map((name) => untilReady(this.members.get(name).process, () => this.#isReady(name))));
   }
 
-  #running(): Member[] {
-    return [...this.#members.values()].filter(({ name, process }) => process.isRunning && !this.faults.isPaused(name));
+  /** Whether the member serves. Without a quorum or behind a cut it may never, and only has to listen. */
+  async #isReady(name: string): Promise<boolean> {
+    const view = await this.members.view(PROBE_MS);
+    const member = view.members.find((other) => other.name === name)!;
+    if (this.#cutFrom(name).length > 0 || !view.reachesQuorum(member)) return member.report !== null;
+    return member.state === 'up' && this.#reads(name);
   }
 
-  #cutFrom({ name }: Member): string[] {
-    return [...this.#members.keys()].filter((other) => this.faults.isCut(name, other));
+  async #reads(name: string): Promise<boolean> {
+    return (await callMember(this.members.get(name).process.child, PROBE_MS, 'read')) === true;
   }
 
-  #reachesQuorum(member: Member): boolean {
-    const reached = this.#running().filter(({ name }) => !this.faults.isCut(member.name, name));
-    return reached.length >= majority(this.#members.size);
+  get #names(): string[] {
+    return this.members.config.members.map(({ name }) => name);
+  }
+
+  #running(): string[] {
+    const { members } = this;
+    return this.#names.filter((name) => isRunning(members.get(name).process.state) && !members.faults.isPaused(name));
+  }
+
+  #cutFrom(name: string): string[] {
+    return this.#names.filter((other) => this.members.faults.isCut(name, other));
   }
 
   #describe(): string {
-    const state = (member: Member) => {
-      if (!member.process.isRunning) return 'is down';
-      if (this.faults.isPaused(member.name)) return 'is paused';
-      const cuts = this.#cutFrom(member);
+    const state = (name: string) => {
+      if (!isRunning(this.members.get(name).process.state)) return 'is down';
+      if (this.members.faults.isPaused(name)) return 'is paused';
+      const cuts = this.#cutFrom(name);
       return cuts.length === 0 ? 'runs' : `is cut from ${cuts.join(' and ')}`;
     };
-    return [...this.#members.values()].map((member) => `${member.name} ${state(member)}`).join(', ');
+    return this.#names.map((name) => `${name} ${state(name)}`).join(', ');
   }
-}
-
-function urlOf(port: number): string {
-  return `http://127.0.0.1:${port}`;
-}
-
-/** @returns the body of a successful answer, else '' */
-function ask({ endpoint }: Member, path: string): Promise<string> {
-  return new Promise<string>((resolve, reject) => {
-    const request = get(endpoint + path, { agent: false, timeout: PROBE_MS }, (response) =>
-      resolve(text(response).then((body) => (response.statusCode === 200 ? body : ''))),
-    );
-    request.on('error', reject).on('timeout', () => request.destroy());
-  }).catch(() => '');
-}
-
-async function reads(member: Member): Promise<boolean> {
-  return (await ask(member, '/readyz/linearizable_read')) !== '';
-}
-
-function listens({ endpoint }: Member): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(Number(new URL(endpoint).port), '127.0.0.1', () => {
-      socket.destroy();
-      resolve(true);
-    }).on('error', () => resolve(false));
-  });
 }
