@@ -193,7 +193,7 @@ function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: Ma
  * @param joins all members of the running cluster that it joins; default: it begins a cluster with those of the file
  */
 export function memberArgs(
-  config: ClusterConfig,
+  config: Pick<ClusterConfig, 'members'>,
   member: ClusterMember,
   joins?: readonly Pick<ClusterMember, 'name' | 'peerUrls'>[],
 ): string[] {

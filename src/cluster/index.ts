@@ -4,6 +4,7 @@ export {
   type ClusterMember,
   dataDirOf,
   loadClusterConfig,
+  memberArgs,
 } from './cluster-config.js';
 export { writeDefaultConfig } from './config-file.js';
 export { awaitAcknowledgement, type ControlRequest, sendControl, stopCluster } from './control.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeCertificate } from '../../base/pki/certificate.js';
 import { KeelClient } from '../../client/index.js';
-import { SUPERVISED } from '../../cluster/index.js';
+import { memberArgs, SUPERVISED } from '../../cluster/index.js';
 import type { Target } from './options.js';
 import { VALUE_BYTES_MAX } from './options.js';
 
@@ -30,7 +30,11 @@ export class Members {
   /** What a client needs to be let in. */
   readonly access: Pick<Target, 'tls'> = {};
   readonly #folder: string;
-  readonly #tlsFlags: string[] = [];
+  readonly #flags: Record<string, string> = {
+    'quota-backend-bytes': String(QUOTA_BYTES),
+    'max-request-bytes': String(VALUE_BYTES_MAX + KEY_BYTES_MAX),
+    'log-level': 'error',
+  };
   readonly all: Member[] = [];
   /** The member that has claimed the leadership in the highest term. It is known once `start` has resolved. */
   leader!: Member;
@@ -50,9 +54,9 @@ export class Members {
     for (const [flag, pem] of Object.entries({ 'trusted-ca-file': issuer.cert, 'cert-file': cert, 'key-file': key })) {
       const path = join(this.#folder, flag);
       writeFileSync(path, pem, { mode: 0o600 });
-      this.#tlsFlags.push(`--${flag}=${path}`, `--peer-${flag}=${path}`);
+      Object.assign(this.#flags, { [flag]: path, [`peer-${flag}`]: path });
     }
-    this.#tlsFlags.push('--client-cert-auth', '--peer-client-cert-auth');
+    Object.assign(this.#flags, { 'client-cert-auth': 'true', 'peer-client-cert-auth': 'true' });
   }
 
   get pids(): number[] {
@@ -61,32 +65,18 @@ export class Members {
 
   /** @param command the server's program and first arguments @returns the client URLs, the leader's first */
   async start(command: readonly string[], size: number, signal: AbortSignal): Promise<string[]> {
-    const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
     const scheme = this.access.tls === undefined ? 'http' : 'https';
     const urls = (await freePorts(2 * size)).map((port) => `${scheme}://127.0.0.1:${port}`);
     const clients = urls.slice(0, size);
-    const peers = urls.slice(size);
-    for (const [i, name] of names.entries()) {
-      const flags = [
-        `--name=${name}`,
-        `--data-dir=${join(this.#folder, name)}`,
-        `--listen-client-urls=${clients[i]}`,
-        `--advertise-client-urls=${clients[i]}`,
-        `--listen-peer-urls=${peers[i]}`,
-        `--initial-advertise-peer-urls=${peers[i]}`,
-        `--initial-cluster=${names.map((other, at) => `${other}=${peers[at]}`)}`,
-        `--quota-backend-bytes=${QUOTA_BYTES}`,
-        `--max-request-bytes=${VALUE_BYTES_MAX + KEY_BYTES_MAX}`,
-        '--log-level=error',
-        ...this.#tlsFlags,
-      ];
-      this.all.push({
-        name,
-        clientUrl: clients[i]!,
-        peerUrls: [peers[i]!],
-        command: [...command, ...flags],
-        child: null,
-      });
+    const members = clients.map((url, i) => {
+      const name = `m${i + 1}`;
+      const dataDir = join(this.#folder, name);
+      return { name, dataDir, clientUrls: [url], peerUrls: [urls[size + i]!], flags: this.#flags };
+    });
+    for (const member of members) {
+      const { name, clientUrls, peerUrls } = member;
+      const args = memberArgs({ members }, member);
+      this.all.push({ name, clientUrl: clientUrls[0]!, peerUrls, command: [...command, ...args], child: null });
     }
     for (const member of this.all) this.spawn(member);
     this.#client = new KeelClient({ ...this.access, endpoints: clients, requestTimeoutMs: 1000 });
