@@ -1,13 +1,11 @@
 import { existsSync } from 'node:fs';
-import { get as getPlain } from 'node:http';
-import type { RequestOptions } from 'node:https';
-import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { hex } from '../base/util/bytes/hex.js';
 import { canonicalUrl } from '../base/util/net/addresses.js';
 import { shellWord } from '../base/util/text/shell-word.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+import { requestMember } from './member-request.js';
 
 const TIMEOUT_MS = 3000;
 
@@ -40,15 +38,11 @@ export function hasData({ dataDir }: ClusterMember): boolean {
 
 /** Asks at the peer port, which also answers without a quorum or a login. @returns the lists of those that answer */
 export async function askStoredLists({ members, tls }: ClusterConfig): Promise<StoredList[]> {
-  const ask = (of: ClusterMember): Promise<StoredList> =>
-    new Promise((resolve, reject) => {
-      const url = `${of.peerUrls[0]}/members`;
-      const options = { ...(tls as RequestOptions), agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
-      (url.startsWith('https:') ? getSecure : getPlain)(url, options, (answer) => {
-        const clusterId = String(answer.headers['x-etcd-cluster-id']);
-        resolve(text(answer).then((json) => ({ of, clusterId, members: parseMembers(json) })));
-      }).on('error', reject);
-    });
+  const ask = async (of: ClusterMember): Promise<StoredList> => {
+    const response = await requestMember(new URL(`${of.peerUrls[0]}/members`), { timeoutMs: TIMEOUT_MS, tls });
+    const clusterId = String(response.headers['x-etcd-cluster-id']);
+    return { of, clusterId, members: parseMembers(await text(response)) };
+  };
   const answers = await Promise.allSettled(members.filter(hasData).map(ask));
   return answers.flatMap((answer) =>
     answer.status === 'fulfilled' && answer.value.members.length > 0 ? [answer.value] : [],

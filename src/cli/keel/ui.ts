@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { PageFile } from '../../base/release/page-file.js';
-import { requestMember } from '../../tools/members/member-request.js';
+import { requestMember } from '../../cluster/member-request.js';
 import { FlagError, wantsHelp } from '../common/flags.js';
 import { flagsHelp, parseFlags, reportError, textFlag } from '../common/keel-flags.js';
 import { outliveReaders } from './closed-pipes.js';

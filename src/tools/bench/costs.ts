@@ -1,8 +1,7 @@
 /** What members spend on a work, as Linux and their own metrics count it. */
 import { readFileSync } from 'node:fs';
-import * as http from 'node:http';
-import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
+import { requestMember } from '../../cluster/member-request.js';
 import type { Target } from './options.js';
 
 /** USER_HZ, which is the same on every Linux that Node runs on. */
@@ -53,13 +52,7 @@ export async function countCosts(pids: readonly number[], target: Target): Promi
 }
 
 async function countSyncs({ endpoints, tls }: Target): Promise<number> {
-  const pages = await Promise.all(endpoints.map((url) => getText(`${url}/metrics`, tls)));
+  const metricsOf = (url: string) => requestMember(new URL(`${url}/metrics`), { timeoutMs: 0, tls }).then(text);
+  const pages = await Promise.all(endpoints.map(metricsOf));
   return [...pages.join('\n').matchAll(SYNC_COUNTS)].reduce((sum, [, count]) => sum + Number(count), 0);
-}
-
-function getText(url: string, tls: Target['tls']): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const get = tls === undefined ? http.get : https.get;
-    get(url, { ...tls, agent: false }, (response) => resolve(text(response))).on('error', reject);
-  });
 }

@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers';
 import type { StatusResult, TlsOptions } from '../../client/index.js';
 import { parseEndpoint } from '../../client/transport/endpoint.js';
-import { requestMember } from './member-request.js';
+import { requestMember } from '../../cluster/member-request.js';
 
 const PAGE_TIMEOUT_MS = 5000;
 

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
 import { Names } from '../../../base/dns/name-lookup.js';
-import { requestMember } from '../../../tools/members/member-request.js';
+import { requestMember } from '../../../cluster/member-request.js';
 import { PROGRAM } from '../../../tools/terminal/about.js';
 import { Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';

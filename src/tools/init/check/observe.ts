@@ -6,7 +6,7 @@ import type { CheckRestartResponse } from '../../../base/wire/index.js';
 import { Keel } from '../../../base/wire/index.js';
 import type { MembersResult, StatusResult, TlsOptions } from '../../../client/index.js';
 import { KeelClient } from '../../../client/index.js';
-import { requestMember } from '../../members/member-request.js';
+import { requestMember } from '../../../cluster/member-request.js';
 import type { Cluster, Member } from '../cluster.js';
 import { clientUrl } from '../cluster.js';
 import type { Folder } from '../folder.js';

@@ -3,13 +3,13 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:http';
 import type { LookupFunction } from 'node:net';
 import { connect } from 'node:net';
-import { trustIn } from '../../base/pki/authorities.js';
-import { connectTls } from '../../base/pki/x509/connect.js';
-import { canonicalHost } from '../../base/util/net/addresses.js';
-import type { TlsOptions } from '../../client/index.js';
+import { trustIn } from '../base/pki/authorities.js';
+import { connectTls } from '../base/pki/x509/connect.js';
+import { canonicalHost } from '../base/util/net/addresses.js';
+import type { TlsOptions } from '../client/index.js';
 
 interface RequestOptions {
-  /** Longest time without a byte. A large response on a slow link may take longer as a whole. */
+  /** Longest time without a byte. A large response on a slow link may take longer as a whole. 0 sets no limit. */
   readonly timeoutMs: number;
   readonly tls?: TlsOptions | undefined;
   readonly lookup?: LookupFunction;
