@@ -50,6 +50,7 @@ describe('the direction of imports', () => {
     ['cluster/status.ts', '../store/server/api.js', 'cluster sees only '],
     ['testing/cluster.ts', '../index.js', 'testing sees only '],
     ['ui/views/app.tsx', '../../base/util/bytes/hex.js', 'ui does not see base'],
+    ['ui/bench/main.tsx', '../../tools/bench/results/result.js', 'ui does not see tools'],
     ['kube/apiserver/registry/codec.ts', '../../../store/mvcc/index.js', 'kube sees only '],
     ['kube/apiserver/kinds/kind.ts', '../rest/resource.js', 'kube/apiserver/kinds does not see kube/apiserver/rest'],
     ['kube/api/object.ts', '../apiserver/kinds/kind.js', 'kube/api does not see kube/apiserver'],

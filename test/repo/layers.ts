@@ -165,6 +165,8 @@ function fileOffence(from: string, target: string, typeOnly: boolean): string | 
   const to = moduleOf(target);
   // The simulator compares its own environment with the types of the real one.
   if (isIn(from, 'sim') && isIn(to, 'base/env') && typeOnly) return undefined;
+  // The benchmark's report draws a result. Its types add no code to the page.
+  if (isIn(from, 'ui/bench') && to === 'tools/bench/results/result' && typeOnly) return undefined;
   return layerOffence(from, to) ?? limitOffence(from, to);
 }
 

@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Faults } from '../../cluster/index.js';
 import type { Member, Members } from './members.js';
 import type { Fault, PutsLoad } from './options.js';
-import type { FaultMark, Site } from './work.js';
+import type { FaultMark } from './results/result.js';
+import type { Site } from './work.js';
 
 const POLL_MS = 5;
 

@@ -3,6 +3,7 @@ import { generatorLimit, restOf, withGeneratorTime } from './measure.js';
 import { inSlices } from './method/slices.js';
 import type { PutsLoad } from './options.js';
 import type { PutsRun } from './puts/work.js';
+import type { StepResult } from './results/result.js';
 import type { Store } from './store.js';
 import { millis, whole } from './text.js';
 import type { Slice } from './work.js';
@@ -21,7 +22,7 @@ const MISSES_MAX = 8;
 
 export interface Step {
   readonly rate: number;
-  readonly outcome: 'within the limit' | 'p99 too high' | 'fell behind' | 'puts failed';
+  readonly outcome: StepResult['outcome'];
   readonly slices: readonly Slice[];
 }
 

@@ -1,19 +1,10 @@
 import { Histogram } from './histogram.js';
+import type { Second } from './results/result.js';
 import { millis, whole } from './text.js';
 
 const TICK_MS = 100;
 /** A shorter remainder after the last whole second has only the answers to the last writes, and no meaningful rate. */
 const REMAINDER_MS_MIN = 250;
-
-/** The writes that ended in one second. Latencies are null if no write was acknowledged. */
-export interface Second {
-  /** The end of the interval, counted from the start of the measurement. */
-  readonly second: number;
-  readonly perSecond: number;
-  readonly failed: number;
-  readonly p50Ms: number | null;
-  readonly p99Ms: number | null;
-}
 
 /** Counts and shows each second by itself. Its clock runs only during the store's own measured slices. */
 export class Timeline {

@@ -4,6 +4,7 @@ import { Histogram } from './histogram.js';
 import type { Members } from './members.js';
 import type { Figure } from './method/statistics.js';
 import type { Target } from './options.js';
+import type { FaultMark } from './results/result.js';
 import type { Timeline } from './timeline.js';
 
 /** Bytes that a write adds to a database beside its value, at most; a database's file may take twice its rows. */
@@ -55,13 +56,6 @@ export interface Findings {
   /** Failed writes by cause. */
   readonly failures: Readonly<Record<string, number>>;
   readonly faults: readonly FaultMark[];
-}
-
-/** A fault as it has taken place. */
-export interface FaultMark {
-  readonly label: string;
-  readonly fromSecond: number;
-  readonly toSecond: number;
 }
 
 /** The cluster and the prefix that a work gets. */

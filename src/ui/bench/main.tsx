@@ -1,33 +1,8 @@
-/** The report of `keel bench`. Its data is the `Result` of src/tools/bench/results/result.ts, which the page holds as JSON. */
+/** The report of `keel bench`. The page holds its data as JSON. */
 import { render } from 'preact';
+import type { ReportData, StoreResult } from '../../tools/bench/results/result.js';
 import type { Line, Mark, Scale } from './chart.js';
 import { Chart } from './chart.js';
-
-interface Store {
-  readonly name: string;
-  readonly figures: { rateWithinLimit?: number | null };
-  readonly percentiles: { percent: number; ms: number }[];
-  readonly seconds: { second: number; perSecond: number; failed: number; p50Ms: number | null; p99Ms: number | null }[];
-  readonly faults: { label: string; fromSecond: number; toSecond: number }[];
-  readonly steps: { rate: number; outcome: string; p99Ms: number | null }[];
-}
-
-interface Result {
-  readonly title: string;
-  readonly startedAt: string;
-  readonly settings: { machine: string; p99LimitMs?: number | null };
-  readonly stores: Store[];
-  readonly notes: string[];
-  readonly errors: string[];
-}
-
-interface Page {
-  readonly summary: string;
-  readonly flags: string;
-  readonly result: Result;
-  readonly baseline: Result | null;
-  readonly tables: string[][][];
-}
 
 const COLORS = ['#0b62c4', '#c4570b'];
 const BASELINE_COLORS = ['#6f93bd', '#bd916f'];
@@ -40,7 +15,7 @@ const NINES: Scale = {
   text: (nines) => `${Number((100 - 100 / 10 ** nines).toFixed(2))} %`,
 };
 
-function Report({ summary, flags, result, baseline, tables }: Page) {
+function Report({ summary, flags, result, baseline, tables }: ReportData) {
   const stores = [
     ...result.stores.map((store, i) => ({ ...store, label: store.name, color: COLORS[i]!, isDashed: false })),
     ...(baseline?.stores ?? []).map((store, i) => ({
@@ -50,7 +25,7 @@ function Report({ summary, flags, result, baseline, tables }: Page) {
       isDashed: true,
     })),
   ];
-  const linesOf = (points: (store: Store) => Line['points']): Line[] =>
+  const linesOf = (points: (store: StoreResult) => Line['points']): Line[] =>
     stores.map((store) => ({ ...store, points: points(store) }));
   const overTime = (figure: 'perSecond' | 'failed' | 'p50Ms' | 'p99Ms') =>
     linesOf(({ seconds }) => seconds.map((one) => [one.second, one[figure]]));
@@ -126,7 +101,7 @@ function Report({ summary, flags, result, baseline, tables }: Page) {
   );
 }
 
-function marksOf({ steps, figures }: Store, color: string): Mark[] {
+function marksOf({ steps, figures }: StoreResult, color: string): Mark[] {
   return steps.flatMap(({ rate, p99Ms, outcome }): Mark[] => {
     const place = { x: rate, y: p99Ms, color };
     if (rate === figures.rateWithinLimit)
@@ -135,7 +110,7 @@ function marksOf({ steps, figures }: Store, color: string): Mark[] {
   });
 }
 
-function Table({ rows }: { rows: string[][] }) {
+function Table({ rows }: { rows: ReportData['tables'][number] }) {
   return (
     <table>
       {rows.map((row, i) => (

@@ -1,9 +1,10 @@
 import { KeelError } from '../../../client/index.js';
 import { injectFaults } from '../faults.js';
 import type { PutsLoad } from '../options.js';
+import type { FaultMark } from '../results/result.js';
 import { LATENCY_ROWS, rateRow } from '../rows.js';
 import { whole } from '../text.js';
-import type { FaultMark, Findings, Run, Site, Slice, Work } from '../work.js';
+import type { Findings, Run, Site, Slice, Work } from '../work.js';
 import { rateOf, SILENCE_MS } from '../work.js';
 import { putsWithin } from './allowance.js';
 import type { Burst } from './generator.js';

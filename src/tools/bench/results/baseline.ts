@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Result } from './result.js';
+import type { FaultMark, Result, Second, StepResult, StoreResult } from './result.js';
 import { FORMAT } from './result.js';
 import { flagOf, settingText } from './settings.js';
 
@@ -10,19 +10,22 @@ const isNumber: Check = Number.isFinite;
 const isFigure: Check = (value) => value === null || isNumber(value);
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 const listOf = (check: Check) => (value: unknown) => Array.isArray(value) && value.every(check);
-const having = (fields: Record<string, Check>) => (value: unknown) =>
-  isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+
+/** Checks some fields of a `T`. The compiler rejects a field that `T` does not have. */
+function having<T>(fields: Partial<Record<keyof T, Check>>): Check {
+  return (value) => isObject(value) && Object.keys(fields).every((name) => fields[name as keyof T]!(value[name]));
+}
 
 const POINT = { perSecond: isNumber, p50Ms: isFigure, p99Ms: isFigure };
-const isStore = having({
+const isStore = having<StoreResult>({
   name: isText,
   figures: (figures) => isObject(figures) && Object.values(figures).every(isFigure),
-  percentiles: listOf(having({ percent: isNumber, ms: isNumber })),
-  seconds: listOf(having({ second: isNumber, ...POINT })),
-  faults: listOf(having({ label: isText, fromSecond: isNumber, toSecond: isNumber })),
-  steps: listOf(having({ rate: isNumber, ...POINT })),
+  percentiles: listOf(having<StoreResult['percentiles'][number]>({ percent: isNumber, ms: isNumber })),
+  seconds: listOf(having<Second>({ second: isNumber, ...POINT })),
+  faults: listOf(having<FaultMark>({ label: isText, fromSecond: isNumber, toSecond: isNumber })),
+  steps: listOf(having<StepResult>({ rate: isNumber, ...POINT })),
 });
-const isResult = having({
+const isResult = having<Result>({
   format: (format) => format === FORMAT,
   startedAt: isText,
   settings: isObject,

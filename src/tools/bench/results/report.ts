@@ -1,7 +1,7 @@
 import { readPageFile } from '../../../base/release/page-file.js';
 import { millis, whole } from '../text.js';
 import type { Work } from '../work.js';
-import type { Result, StoreResult } from './result.js';
+import type { ReportData, Result, StoreResult } from './result.js';
 import { flagsOf } from './settings.js';
 import { reportTablesOf } from './tables.js';
 
@@ -10,7 +10,8 @@ export function reportOf(work: Work, result: Result, baseline: Result | null): s
   const [script, style] = ['bench.js', 'bench.css'].map(readPageFile);
   if (!script || !style) throw new Error('the report is not built; "npm run build" does');
   const tables = reportTablesOf(work.rows, result, baseline);
-  const page = { summary: summaryOf(work, result), flags: flagsOf(result.settings), result, baseline, tables };
+  const summary = summaryOf(work, result);
+  const page: ReportData = { summary, flags: flagsOf(result.settings), result, baseline, tables };
   // The text of a server's error could otherwise close the script element.
   const data = JSON.stringify(page).replaceAll('<', '\\u003c');
   return `<!doctype html>

@@ -1,17 +1,10 @@
-/** What `--json` prints and `--baseline` reads. The tables and the report are made from it alone. */
-import { latenessOf } from '../measure.js';
+/**
+ * What `--json` prints and `--baseline` reads. The tables and the report are made from it alone.
+ * The report's page imports these types, so this file must import nothing that needs Node.
+ */
 import type { Comparison } from '../method/statistics.js';
-import { compare, pairsOf } from '../method/statistics.js';
-import { P99_ROW } from '../rows.js';
-import type { Store } from '../store.js';
-import type { Step } from '../sweep.js';
-import { bestOf } from '../sweep.js';
-import type { Second } from '../timeline.js';
-import type { FaultMark, Row, Slice } from '../work.js';
-import { acknowledgedIn, latencyOf, rateOf, total } from '../work.js';
 
 export const FORMAT = 'keel-bench/1';
-const PERCENTS = [0, 25, 50, 75, 90, 95, 98, 99, 99.5, 99.8, 99.9, 99.95, 99.99];
 
 export interface Result {
   readonly format: typeof FORMAT;
@@ -20,7 +13,7 @@ export interface Result {
   /** Present if a signal has ended the run early. */
   readonly isPartial?: true;
   /** Everything that two runs must share to be comparable. */
-  readonly settings: Readonly<Record<string, unknown>>;
+  readonly settings: Readonly<{ machine?: string; p99LimitMs?: number | null; [name: string]: unknown }>;
   readonly stores: readonly StoreResult[];
   /** The first store against the second, by the name of the figure. A sweep compares the p99, by the rate of the step. */
   readonly comparisons: Readonly<Record<string, Comparison>>;
@@ -41,95 +34,40 @@ export interface StoreResult {
   readonly steps: readonly StepResult[];
 }
 
-interface StepResult {
+export interface StepResult {
   readonly rate: number;
-  readonly outcome: string;
+  readonly outcome: 'within the limit' | 'p99 too high' | 'fell behind' | 'puts failed';
   readonly perSecond: number;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly latenessP99Ms: number;
 }
 
-export type Measured = Pick<Result, 'stores' | 'comparisons'>;
-
-export async function resultOfRun(
-  rows: readonly Row[],
-  stores: readonly Store[],
-  slices: readonly Slice[][],
-): Promise<Measured> {
-  const [ours, theirs] = slices as [Slice[], Slice[]?];
-  const isPartial = stores[0]!.site.signal.aborted;
-  // A cluster that was running already has no figures of costs.
-  const known = rows.filter(({ figure }) => !Number.isNaN(figure.of(ours)));
-  const resultOf = (store: Store, own: readonly Slice[]) => {
-    const hasLatency = latencyOf(own).count > 0;
-    const figures = known.map(({ key, figure }) => {
-      const value = hasLatency || (key === 'perSecond' && !isPartial) ? figure.of(own) : Number.NaN;
-      return [key, Number.isNaN(value) ? null : value];
-    });
-    return storeResult(store, Object.fromEntries(figures), own, own);
-  };
-  // The last slices of an interrupted run are no pair.
-  const compared = !isPartial && theirs?.length === ours.length && ours.length > 1 ? known : [];
-  return {
-    stores: await Promise.all(stores.map((store, i) => resultOf(store, slices[i]!))),
-    comparisons: Object.fromEntries(compared.map(({ key, figure }) => [key, compare(pairsOf(ours, theirs!), figure)])),
-  };
+/** The writes that ended in one second. Latencies are null if no write was acknowledged. */
+export interface Second {
+  /** The end of the interval, counted from the start of the measurement. */
+  readonly second: number;
+  readonly perSecond: number;
+  readonly failed: number;
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
 }
 
-export async function resultOfSweep(stores: readonly Store[], steps: readonly Step[][]): Promise<Measured> {
-  const resultOf = async (store: Store, own: readonly Step[]): Promise<StoreResult> => {
-    const best = bestOf(own);
-    const all = own.flatMap(({ slices }) => slices);
-    const result = await storeResult(store, { rateWithinLimit: best?.rate ?? null }, all, best?.slices ?? []);
-    return { ...result, steps: own.map(stepResult) };
-  };
-  const comparisons: Record<string, Comparison> = {};
-  for (const { rate, slices } of steps[0]!) {
-    const theirs = steps[1]?.find((step) => step.rate === rate);
-    if (theirs) comparisons[rate] = compare(pairsOf(slices, theirs.slices), P99_ROW.figure);
-  }
-  return { stores: await Promise.all(stores.map((store, i) => resultOf(store, steps[i]!))), comparisons };
+/** A fault as it has taken place. */
+export interface FaultMark {
+  readonly label: string;
+  readonly fromSecond: number;
+  readonly toSecond: number;
 }
 
-function stepResult({ rate, outcome, slices }: Step): StepResult {
-  const latency = latencyOf(slices);
-  const at = (quantile: number) => (latency.count === 0 ? null : latency.quantile(quantile));
-  const latenessP99Ms = latenessOf(slices).quantile(0.99);
-  return { rate, outcome, perSecond: rateOf(slices), p50Ms: at(0.5), p99Ms: at(0.99), latenessP99Ms };
-}
+/** Rows of cells. The first row is the head, and the first cell of a row is its label. */
+export type Table = readonly (readonly string[])[];
 
-/** Ends the store's run with its checks. @param shown the slices whose latencies stand for the run */
-async function storeResult(
-  { name, run, site }: Store,
-  main: StoreResult['figures'],
-  all: readonly Slice[],
-  shown: readonly Slice[],
-): Promise<StoreResult> {
-  const seconds = site.timeline.finish();
-  const findings = await run.finish();
-  if (site.members?.failure && !site.signal.aborted) site.fail(site.members.failure.message);
-  const figures = { ...main };
-  const lateness = latenessOf(shown);
-  if (lateness.count > 0) figures.latenessP99Ms = lateness.quantile(0.99);
-  if (findings !== null) {
-    figures.longestPauseMs = shown.length === 0 ? null : Math.max(...shown.map((slice) => slice.longestPauseMs!));
-    figures.acknowledged = all.reduce((sum, slice) => sum + acknowledgedIn(slice), 0);
-    figures.failed = total(all, 'failed');
-    if (lateness.count > 0 && shown === all) figures.unsent = total(all, 'unsent');
-    figures.missing = findings.missing;
-    if (figures.acknowledged === 0 && !site.signal.aborted) site.fail('no put was acknowledged');
-  }
-  const latency = latencyOf(shown);
-  const percents = latency.count === 0 ? [] : PERCENTS;
-  const percentiles = percents.map((percent) => ({ percent, ms: latency.quantile(percent / 100) }));
-  return {
-    name,
-    figures,
-    failures: findings?.failures ?? {},
-    percentiles,
-    seconds,
-    faults: findings?.faults ?? [],
-    steps: [],
-  };
+/** The JSON inside the report, from which src/ui/bench/ draws the page. */
+export interface ReportData {
+  readonly summary: string;
+  readonly flags: string;
+  readonly result: Result;
+  readonly baseline: Result | null;
+  readonly tables: readonly Table[];
 }

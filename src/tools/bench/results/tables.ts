@@ -2,13 +2,11 @@ import type { Comparison } from '../method/statistics.js';
 import { intervalText } from '../method/statistics.js';
 import { millis, whole } from '../text.js';
 import type { Row } from '../work.js';
-import type { Result, StoreResult } from './result.js';
+import type { Result, StoreResult, Table } from './result.js';
 
 const CELL_WIDTH = 14;
 const UNKNOWN = '-';
 
-/** Rows of cells. The first row is the head, and the first cell of a row is its label. */
-export type Table = readonly (readonly string[])[];
 type Line = Omit<Row, 'figure'>;
 
 /** Figures that are shown without a ratio. */
