@@ -1,14 +1,9 @@
 /** The conditions under which members are measured, as options of `Cluster`. */
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { onPath } from '../test/support/programs/binaries.js';
 import { DEFAULT_TIMING } from '../test/support/servers/cluster/options.js';
 import type { ClusterOptions } from '../test/support/servers/cluster.js';
 import type { Authority } from '../test/support/tls/certificates.js';
 import type { BenchOptions, Side } from './options.js';
-
-const PROBE = new URL('./probe.mjs', import.meta.url).href;
-export const PROBE_FILE = join(tmpdir(), `keel-bench-probe-${process.pid}`);
 
 /** So many members, from the first on, need `ms` longer for one sync in `every`. */
 export interface SlowDisk {
@@ -75,8 +70,7 @@ export function clusterOptions(
       ...(ca ? [`--trusted-ca-file=${ca.caFile}`, '--client-cert-auth'] : []),
     ],
     ...(ca && { tls: 'peers', certificate: ca.issue('both', { commonName: 'bench', hosts: ['127.0.0.1'] }) }),
-    nodeArgs: [...options.nodeArgs, '--import', PROBE],
-    env: { KEEL_BENCH_PROBE: PROBE_FILE },
+    nodeArgs: options.nodeArgs,
     wrapper(name) {
       if (memoryLimit) return ['unshare', '--map-root-user', '--mount', 'sh', '-c', STAND_IN_LIMIT, `${memoryLimit}`];
       return slowDisk && Number(name.slice(1)) <= slowDisk.members ? withSlowDisk(slowDisk) : [];

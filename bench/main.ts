@@ -3,26 +3,22 @@
  * within a run mean anything on another machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/programs/binaries.js';
 import { measureClients } from './client.js';
 import { connectionStage } from './connections.js';
 import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
-import { fullStages } from './full.js';
-import { measureHops } from './hops.js';
+import { fullStage } from './full.js';
 import { kubeStage } from './kube.js';
-import { scheduleRounds } from './kube-schedule.js';
 import { kubernetesStages } from './kubernetes.js';
 import { largeStages } from './large.js';
 import { lightStages } from './light.js';
-import { manyRounds } from './many.js';
 import type { RoundReport } from './metrics.js';
 import { medianOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, sidesOf, USAGE } from './options.js';
-import { plot } from './plot.js';
 import { machine } from './proc.js';
 import type { Report } from './report.js';
 import { roundText, table, withFigures } from './report.js';
@@ -31,14 +27,7 @@ import { slowDiskStages } from './slow-disk.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
 import { rowNamesOf, rowsOf } from './summary.js';
-import { storeStage } from './system.js';
 import { toolStages } from './tool.js';
-
-/** The groups that compare no stores, and so print tables of their own. */
-const OWN_TABLES = [
-  ['hops', measureHops],
-  ['client', measureClients],
-] as const;
 
 async function main(): Promise<number> {
   let options: BenchOptions | 'help' | 'page';
@@ -62,18 +51,18 @@ async function main(): Promise<number> {
   options.dir = dir;
   if (!options.isTable && !options.isPart) firstFigures(options);
   const { groups, isTable, match } = options;
-  const ownTables = OWN_TABLES.filter(([group]) => groups.has(group) && !isTable && !match);
-  for (const [, measureTable] of ownTables) console.log(`${await measureTable(options)}\n`);
+  // This group compares no stores, and so prints a table of its own.
+  const comparesClients = groups.has('client') && !isTable && !match;
+  if (comparesClients) console.log(`${await measureClients(options)}\n`);
   const stages = chosenStages(options);
   if (stages.length === 0) {
-    if (ownTables.length > 0) return 0;
+    if (comparesClients) return 0;
     console.error('bench: no round matches');
     return 2;
   }
   const report = await measure(stages, options);
   console.log(table(report, labelsOf(options)));
   if (options.writeDocs) console.log(`\n${publishedTable(readDocs().rounds)}`);
-  if (options.svg) writeFileSync(options.svg, plot(report));
   return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
 }
 
@@ -114,8 +103,7 @@ function chosenStages(options: BenchOptions): Stage[] {
     kubeStage(options),
     connectionStage(options),
     ...smallStages(options),
-    ...fullStages(options),
-    storeStage(options, [...manyRounds(options), ...scheduleRounds(options)]),
+    fullStage(options),
   ];
   const isChosen = ({ group, name }: Stage['rounds'][number]): boolean => {
     const rows = rowNamesOf(name);

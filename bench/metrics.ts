@@ -16,7 +16,7 @@ export interface Metrics {
   /** For percentiles over all slices; they are left out of JSON files. `others` has the calls at members with a fast disk. */
   histograms?: { latency?: Histogram; events?: Histogram; others?: Histogram };
   /** A measurement for which less is better: a time or an amount of memory. */
-  amount?: { value: number; unit: 'ms' | 'MiB' | 'bytes' };
+  amount?: { value: number; unit: 'ms' | 'MiB' };
   /** Bytes of an answer, where the generator tells: equal work has equal answers. */
   bytesPerAnswer?: number;
   generator: 'h2load' | 'etcdctl' | 'own' | 'benchmark' | 'none';
@@ -80,7 +80,7 @@ export function quantiles(latency: Histogram): NonNullable<Metrics['latency']> {
 }
 
 /** Metrics of something that is not done so many times a second. */
-export function amountOf(value: number, unit: 'ms' | 'MiB' | 'bytes', note: string): Metrics {
+export function amountOf(value: number, unit: 'ms' | 'MiB', note: string): Metrics {
   return {
     perSecond: 0,
     operations: 0,

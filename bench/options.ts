@@ -17,22 +17,13 @@ export const GROUPS = [
   'large',
   'put',
   'range',
-  'mixed',
-  'txn',
   'matrix',
-  'latency',
   'watch',
-  'lease',
   'perf',
   'failover',
   'idle',
-  'fill',
   'full',
-  'restart',
-  'many',
   'kube',
-  'kube-schedule',
-  'hops',
   'client',
 ] as const;
 
@@ -60,14 +51,12 @@ export interface BenchOptions {
   /** The time for which a round loads each system in eight slices. */
   durationMs: number;
   sliceMs: number;
-  /** Duration of each round of the group `latency`. */
-  tailMs: number;
   loads: Load[];
   /** Clients and connections of the matrix. */
   matrix: Load[];
   /** Watcher counts of the fan-out, one round each. */
   watchers: number[];
-  /** Keys of the fill. */
+  /** Keys of the group `full`. */
   keys: number;
   /** The groups `kubernetes` and `ordinary` run with about a tenth of their sizes. */
   isShort: boolean;
@@ -78,7 +67,6 @@ export interface BenchOptions {
   repeat: number;
   generator: 'auto' | 'own';
   json: string | undefined;
-  svg: string | undefined;
   /** Only the rounds of the published table. */
   isTable: boolean;
   /** `--only` or `--match` is given. */
@@ -98,20 +86,18 @@ export const USAGE = `npm run bench -- [options]
   --only LIST         groups of rounds, comma-separated: ${GROUPS.join(', ')}
   --match REGEXP      only rounds whose name matches, or that of one of their rows in the published table
   --duration SECONDS  of eight slices, default 4. etcd's benchmark tool gets calls in proportion
-  --tail SECONDS      of each round of the group latency, default three times the duration
   --quick             one second each, 100,000 keys, and a tenth of the sizes in the groups kubernetes and ordinary
   --repeat N          measures everything on N sets of new clusters, and pools their slices; default 1
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
   --matrix LIST       the same for the matrix, default 1x1,10x1,100x1,1000x1,1x100,50x20,1000x2
   --watchers LIST     of the fan-out, default 1,10,100,1000
-  --keys N            of the fill, default 1000000
+  --keys N            of the group full, default 1000000
   --kills N           of the leader, default 6
   --generator WHICH   auto (h2load where it is on PATH and can do the round) or own
   --subject WHICH     keel, or etcd: etcd against etcd shows the noise
   --node-args LIST    arguments for our members' node, comma-separated
   --dir FOLDER        where the members keep their data, default the system's temporary folder
   --json FILE         where the metrics go as JSON
-  --svg FILE          where the plot of the ratios goes
   --table             only the rounds of the published table, beside the programs of npm run tools
   --write-docs        the same, and writes docs/internals/benchmarks.md and .json; needs Node 24.
                       It replaces the rounds that it has finished and keeps the others
@@ -130,7 +116,6 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
       only: { type: 'string' },
       match: { type: 'string' },
       duration: { type: 'string' },
-      tail: { type: 'string' },
       quick: { type: 'boolean', default: false },
       clients: { type: 'string', default: '50x20,500x1' },
       matrix: { type: 'string', default: '1x1,10x1,100x1,1000x1,1x100,50x20,1000x2' },
@@ -143,7 +128,6 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
       'node-args': { type: 'string' },
       dir: { type: 'string' },
       json: { type: 'string' },
-      svg: { type: 'string' },
       table: { type: 'boolean', default: false },
       page: { type: 'boolean', default: false },
       'write-docs': { type: 'boolean', default: false },
@@ -167,8 +151,6 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     subject,
     durationMs: seconds * 1000,
     sliceMs: (seconds * 1000) / 8,
-    // p99 needs a longer round: in two seconds, a single stall of the disk delays more than 1% of the answers.
-    tailMs: 1000 * (values.tail === undefined ? 3 * seconds : positive('--tail', values.tail)),
     loads: values.clients.split(',').map((text) => parseLoad('--clients', text)),
     matrix: values.matrix.split(',').map((text) => parseLoad('--matrix', text)),
     watchers: values.watchers.split(',').map((text) => positive('--watchers', text)),
@@ -180,7 +162,6 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     repeat: positive('--repeat', values.repeat ?? '1'),
     generator,
     json: values.json,
-    svg: values.svg,
     isTable,
     isPart: values.only !== undefined || values.match !== undefined,
     writeDocs: values['write-docs'],

@@ -1,16 +1,7 @@
 import { threadsMicros } from '../src/tools/bench/method/rest.js';
 import type { Request } from '../test/support/load/drive.js';
-import { delay, driveAtRate, driveClosed } from '../test/support/load/drive.js';
-import {
-  KEEP_ALIVE,
-  keepAliveMessage,
-  PUT,
-  putMessage,
-  RANGE,
-  rangeMessage,
-  TXN,
-  txnPutIfPresentMessage,
-} from '../test/support/load/requests.js';
+import { delay, driveClosed } from '../test/support/load/drive.js';
+import { PUT, putMessage, RANGE, rangeMessage } from '../test/support/load/requests.js';
 import { onPath } from '../test/support/programs/binaries.js';
 import { driveFanOut } from './load/fan-out.js';
 import { runH2load } from './load/h2load.js';
@@ -43,7 +34,6 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
   const h2load = options.generator === 'auto' ? onPath('h2load') : undefined;
   const main = options.loads[0]!;
   const put: Request = { path: PUT, message: putMessage(key(0), value(0)) };
-  const txn: Request = { path: TXN, message: txnPutIfPresentMessage(key(0), value(0)) };
   const range = (serializable: boolean): Request => ({
     path: RANGE,
     message: rangeMessage(key(0), Buffer.alloc(0), serializable),
@@ -60,11 +50,6 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
     warm: run,
     run,
   });
-  const paced = (name: string, request: Request, perSecond: number): Round<System> => ({
-    ...small('latency', name, (system) => measureRate(system, options.tailMs / PACED_SLICES, request, perSecond)),
-    isPaced: true,
-    slices: PACED_SLICES,
-  });
   const list = [
     ...options.loads.map((load) => closed('put', 'put', load, put, 'leader')),
     closed('put', 'put', main, put, 'follower'),
@@ -72,20 +57,15 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
     closed('range', 'range, linearizable', main, range(false), 'follower'),
     closed('range', 'range, serializable', main, range(true), 'leader'),
     closed('range', 'range of 1,000 keys', { connections: 10, streams: 2 }, all, 'leader'),
-    small('mixed', `mixed, 20 % puts, ${main.connections} x 4`, (system) => measureMixed(system, options, main)),
-    closed('txn', 'txn, compare and put', main, txn, 'leader'),
     ...options.matrix.flatMap((load) => [
       closed('matrix', 'matrix: put', load, put, 'leader'),
       closed('matrix', 'matrix: range', load, range(false), 'leader'),
     ]),
-    ...[1000, 2000].map((perSecond) => paced(`put, ${perSecond.toLocaleString('en')} per s`, put, perSecond)),
-    paced('range, linearizable, 2,000 per s', range(false), 2000),
     ...options.watchers.map((watchers) =>
       small('watch', `watch, 1 writer, ${watchers.toLocaleString('en')} watchers of one prefix`, (system) =>
         measureFanOut(system, options, watchers),
       ),
     ),
-    keepAliveRound(options, main),
     perfRound(),
     idleRound('idle', options),
   ];
@@ -176,33 +156,6 @@ function closedSteps({ load, request, at, h2load, sliceMs }: Closed): Omit<Round
   };
 }
 
-async function measureMixed(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
-  const puts = Array.from({ length: KEYS }, (_, n) => ({ path: PUT, message: putMessage(key(n), value(n)) }));
-  const ranges = [false, true].map((serializable) =>
-    Array.from({ length: KEYS }, (_, n) => ({
-      path: RANGE,
-      message: rangeMessage(key(n), Buffer.alloc(0), serializable),
-    })),
-  );
-  // Two puts, six linearizable and two serializable ranges in ten, over the keys in a fixed disorder.
-  const next = (n: number): Request => {
-    const at = Math.imul(n, 40503) >>> 0;
-    const which = n % 10;
-    return (which < 2 ? puts : ranges[which < 8 ? 0 : 1]!)[at % KEYS]!;
-  };
-  const target = { host: HOST, port: system.leaderPort, connections: load.connections, streams: 4, next };
-  const cpu = system.cpu();
-  const result = await driveClosed({ ...target, durationMs: options.sliceMs });
-  return toMetrics(result, system.cpu() - cpu, 'own');
-}
-
-async function measureRate(system: System, durationMs: number, request: Request, perSecond: number): Promise<Metrics> {
-  const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: () => request };
-  const cpu = system.cpu();
-  const result = await driveAtRate({ ...target, durationMs });
-  return toMetrics(result, system.cpu() - cpu, 'own');
-}
-
 async function measureFanOut(system: System, options: BenchOptions, watchers: number): Promise<Metrics> {
   const cpu = system.cpu();
   const share = system.countGenerator();
@@ -216,30 +169,6 @@ async function measureFanOut(system: System, options: BenchOptions, watchers: nu
   });
   const metrics = toMetrics({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
   return { ...metrics, generatorShare: share(), note: `${puts} puts, metrics per event` };
-}
-
-/** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
-function keepAliveRound({ sliceMs }: BenchOptions, { connections }: Load): Round<System> {
-  const leases = new Map<System, number[]>();
-  const run = async (system: System): Promise<Metrics> => {
-    const messages = leases.get(system)!.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
-    const next = (n: number): Request => messages[n % messages.length]!;
-    const target = { host: HOST, port: system.leaderPort, connections, streams: 4, next };
-    const cpu = system.cpu();
-    const result = await driveClosed({ ...target, durationMs: sliceMs });
-    return toMetrics(result, system.cpu() - cpu, 'own');
-  };
-  return {
-    group: 'lease',
-    name: `lease keepalive, ${connections} x 4`,
-    isReadOnly: true,
-    async warm(system) {
-      leases.set(system, await system.grantLeases(100, 600));
-      await run(system);
-    },
-    run,
-    finish: (system) => system.revokeLeases(leases.get(system) ?? []),
-  };
 }
 
 /** Measures all systems at the same time, once they have done what the rounds before left them to do. */

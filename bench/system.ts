@@ -1,15 +1,15 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { FLUSH_MS } from '../src/tools/bench/method/rest.js';
 import type { Target } from '../src/tools/bench/options.js';
 import { RawClient } from '../test/support/clients/raw-client.js';
 import type { Request } from '../test/support/load/drive.js';
 import { newCall, withConnections } from '../test/support/load/drive.js';
-import { GRANT, grantMessage, keepAliveMessage, REVOKE, TXN, txnPutsMessage } from '../test/support/load/requests.js';
+import { GRANT, grantMessage, TXN, txnPutsMessage } from '../test/support/load/requests.js';
 import { Cluster } from '../test/support/servers/cluster.js';
 import { sleep } from '../test/support/servers/member-process.js';
 import { Authority } from '../test/support/tls/certificates.js';
 import type { Conditions } from './conditions.js';
-import { clusterOptions, PROBE_FILE } from './conditions.js';
+import { clusterOptions } from './conditions.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions, Side } from './options.js';
@@ -17,13 +17,6 @@ import { sidesOf } from './options.js';
 import type { ProcessMemory } from './proc.js';
 import { cpuMicros, generatorMicros, processMemory, residentBytes } from './proc.js';
 import type { Round, Stage } from './stage.js';
-
-/** Output of bench/probe.mjs. */
-interface Probed {
-  over20: { raw: number; own: number };
-  worst: { raw: number[]; own: number[] };
-  gc: Record<string, { count: number; totalMs: number; maxMs: number }>;
-}
 
 export interface Setup extends Conditions {
   readonly prepare?: (system: System) => Promise<unknown>;
@@ -165,43 +158,6 @@ export class System {
     return this.pids.map(processMemory);
   }
 
-  leaderResident(): number {
-    return residentBytes(this.leaderPid);
-  }
-
-  /**
-   * Watches the event loops of our members meanwhile. @returns what came, and what to say of the loops, to be put behind
-   * another remark; '' where it is an etcd
-   */
-  async probing<T>(body: () => Promise<T>): Promise<[result: T, stalls: string]> {
-    if (this.cluster.kind !== 'keel') return [await body(), ''];
-    for (const pid of this.pids) process.kill(pid, 'SIGWINCH');
-    await sleep(50);
-    const result = await body().catch(async (err) => {
-      await this.#probed();
-      throw err;
-    });
-    return [result, await this.#probed()];
-  }
-
-  async #probed(): Promise<string> {
-    const all: Probed[] = [];
-    for (const pid of this.pids) {
-      const file = `${PROBE_FILE}.${pid}`;
-      process.kill(pid, 'SIGWINCH');
-      for (let i = 0; i < 500 && !existsSync(file); i++) await sleep(10);
-      if (!existsSync(file)) throw new Error(`${this.label}: a member did not answer the probe`);
-      all.push(JSON.parse(readFileSync(file, 'utf8')) as Probed);
-      rmSync(file);
-    }
-    const ms = (list: (number | undefined)[]) => Math.round(Math.max(0, ...list.map((n) => n ?? 0)));
-    const raw = ms(all.map((p) => p.worst.raw[0]));
-    const own = ms(all.map((p) => p.worst.own[0]));
-    const gc = ms(all.flatMap((p) => Object.values(p.gc).map((g) => g.maxMs)));
-    const over = all.map((p) => p.over20.own).join(' / ');
-    return `; loop held up ${raw} ms at most, ${own} ms without waiting for a core, over 20 ms ${over} times; longest GC ${gc} ms`;
-  }
-
   /** Milliseconds from `began` until a member answers a linearizable read. */
   async healthy(endpoint: string, began: number): Promise<number> {
     for (;;) {
@@ -251,10 +207,6 @@ export class System {
     const ids = Array.from({ length: count }, () => 1_000_000 + this.#leases++);
     await this.#all(ids.map((id) => ({ path: GRANT, message: grantMessage(id, ttlSeconds) })));
     return ids;
-  }
-
-  async revokeLeases(ids: readonly number[]): Promise<void> {
-    await this.#all(ids.map((id) => ({ path: REVOKE, message: keepAliveMessage(id) })));
   }
 
   /** Each of these once, some at a time. */

@@ -39,19 +39,8 @@ export function txnPutsMessage(puts: readonly (readonly [key: Buffer, value: Buf
   return grpcMessage(Buffer.concat(puts.map(([key, value]) => bytes(2, bytes(2, put(key, value))))));
 }
 
-/** A put on the condition that the key is there: version(key) > 0. */
-export function txnPutIfPresentMessage(key: Buffer, value: Buffer): Buffer {
-  const compare = Buffer.concat([Buffer.from([1 << 3, 1]), bytes(3, key), Buffer.from([4 << 3, 0])]);
-  return grpcMessage(Buffer.concat([bytes(1, compare), bytes(2, bytes(2, putBody(key, value)))]));
-}
-
 export function grantMessage(id: number, ttlSeconds: number): Buffer {
   return grpcMessage(Buffer.concat([integer(1, ttlSeconds), integer(2, id)]));
-}
-
-/** A renewal, or the end of a lease: both name it in their first field. */
-export function keepAliveMessage(id: number): Buffer {
-  return grpcMessage(integer(1, id));
 }
 
 function putBody(key: Buffer, value: Buffer): Buffer {
