@@ -5,6 +5,7 @@ import { PUT, putMessage, RANGE, rangeMessage } from '../test/support/load/reque
 import { onPath } from '../test/support/programs/binaries.js';
 import { driveFanOut } from './load/fan-out.js';
 import { runH2load } from './load/h2load.js';
+import { sendPuts } from './load/puts.js';
 import type { Measured, Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';
@@ -33,7 +34,7 @@ const PACED_SLICES = 8;
 export function smallStages(options: BenchOptions): Stage<System>[] {
   const h2load = options.generator === 'auto' ? onPath('h2load') : undefined;
   const main = options.loads[0]!;
-  const put: Request = { path: PUT, message: putMessage(key(0), value(0)) };
+  const put: Request = { path: PUT, message: putMessage(key(0), Buffer.alloc(VALUE_BYTES, 'value ')) };
   const range = (serializable: boolean): Request => ({
     path: RANGE,
     message: rangeMessage(key(0), Buffer.alloc(0), serializable),
@@ -85,14 +86,16 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
 
 /** Fills the store with what the ranges read, and lets compilers and caches settle. */
 async function prepare(system: System, options: BenchOptions): Promise<void> {
+  const puts = { prefix: 'bench/', keys: KEYS, valueBytes: VALUE_BYTES, clients: 100, connections: 10 };
+  const filled = await sendPuts(system.leaderPort, puts, {
+    rate: Infinity,
+    durationMs: WARM_MS_MAX,
+    putsMax: WARM_PUTS,
+  });
+  const last = await system.call('KV/Range', 'Range', { key: key(KEYS - 1) });
+  if (Number(last.count) !== 1) throw new Error(`${system.label} lacks the key ${key(KEYS - 1)} after the warm-up`);
   let n = 0;
   const target = { host: HOST, port: system.leaderPort, connections: 10, streams: 10 };
-  const next = () => ({ path: PUT, message: putMessage(key(n % KEYS), value(n++)) });
-  const began = performance.now();
-  const filled = await driveClosed({ ...target, durationMs: Math.max(1000, options.durationMs / 2), next });
-  // Counted, not timed alone: on a busy machine a compiler would else still be at work in the first rounds.
-  while (n < KEYS || (n < WARM_PUTS && performance.now() - began < WARM_MS_MAX))
-    await driveClosed({ ...target, durationMs: 500, next });
   const reads = () => ({ path: RANGE, message: rangeMessage(key(n++ % KEYS), Buffer.alloc(0), false) });
   const read = await driveClosed({ ...target, durationMs: Math.max(500, options.durationMs / 4), next: reads });
   if (filled.failed + read.failed > 0)
@@ -100,11 +103,7 @@ async function prepare(system: System, options: BenchOptions): Promise<void> {
 }
 
 function key(n: number): Buffer {
-  return Buffer.from(`bench/${String(n).padStart(6, '0')}`);
-}
-
-function value(n: number): Buffer {
-  return Buffer.alloc(VALUE_BYTES, `value ${n} `);
+  return Buffer.from(`bench/${String(n).padStart(4, '0')}`);
 }
 
 interface Closed {

@@ -1,9 +1,8 @@
 /** Rounds in which the disk of one member is slow, while every member has clients. */
 
 import { Histogram } from '../src/tools/bench/histogram.js';
-import { driveAtRate, driveClosed } from '../test/support/load/drive.js';
-import { PUT, putMessage } from '../test/support/load/requests.js';
 import type { SlowDisk } from './conditions.js';
+import { sendPuts } from './load/puts.js';
 import type { Metrics } from './metrics.js';
 import { toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
@@ -12,15 +11,14 @@ import { SLOW_DISK } from './summary.js';
 import type { System } from './system.js';
 import { storeStage } from './system.js';
 
-const HOST = '127.0.0.1';
-const VALUE = Buffer.alloc(500, 'slow ');
+/** There are so many clients that a put which is due never waits for a free one. */
+const PUTS = { prefix: 'slow/', keys: 1000, valueBytes: 500, clients: 1000, connections: 1 };
 const PUTS_PER_SECOND = 20;
 /** The rate at the slow member for the 99th percentile, which needs 10,000 calls. */
 const TAIL_PUTS_PER_SECOND = 250;
 const WARM_PUTS = 6000;
+const WARM_MS_MAX = 60_000;
 const SLICES = 10;
-
-const next = (n: number) => ({ path: PUT, message: putMessage(Buffer.from(`slow/${n % 1000}`), VALUE) });
 
 export function slowDiskStages(options: BenchOptions): Stage<System>[] {
   const { durationMs } = options;
@@ -44,22 +42,16 @@ export function slowDiskStages(options: BenchOptions): Stage<System>[] {
 }
 
 function prepare(system: System): Promise<unknown> {
-  const load = { host: HOST, connections: 2, streams: 50, durationMs: 0, atLeast: WARM_PUTS / 3, next };
-  return Promise.all(system.cluster.members.map(({ clientPort: port }) => driveClosed({ ...load, port })));
+  const puts = { ...PUTS, clients: 100, connections: 2 };
+  const burst = { rate: Infinity, durationMs: WARM_MS_MAX, putsMax: WARM_PUTS / 3 };
+  return Promise.all(system.cluster.members.map(({ clientPort }) => sendPuts(clientPort, puts, burst)));
 }
 
 /** The metrics are those of the slow member's clients. @param perSecond their rate */
 async function measure(system: System, role: string, perSecond: number, durationMs: number): Promise<Metrics> {
   const [slow, ...others] = await Promise.all(
-    system.cluster.members.map(({ clientPort: port }, i) =>
-      driveAtRate({
-        host: HOST,
-        port,
-        connections: 1,
-        durationMs,
-        perSecond: i === 0 ? perSecond : PUTS_PER_SECOND,
-        next,
-      }),
+    system.cluster.members.map(({ clientPort }, i) =>
+      sendPuts(clientPort, PUTS, { durationMs, rate: i === 0 ? perSecond : PUTS_PER_SECOND }),
     ),
   );
   const slowLeads = (await system.cluster.leader()) === system.cluster.names[0];
