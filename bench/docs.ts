@@ -1,9 +1,9 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/programs/binaries.js';
-import type { RoundReport } from './metrics.js';
+import type { RoundReport, Row } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, summaryRows } from './summary.js';
+import { ceilingRows, sections, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -27,42 +27,45 @@ export function writeJson(file: string, report: Report): void {
   renameSync(`${file}.new`, file);
 }
 
-export const publishedTable = (rounds: readonly RoundReport[]): string => rows(summaryRows(rounds, 'Keel', 'etcd'));
+const comparisons = (shown: readonly Row[]): string => rows(summaryRows(shown, 'Keel', 'etcd'));
+
+export const mainTable = (rounds: readonly RoundReport[]): string => comparisons(sections(rounds).main);
 
 export function markdown({ machine, versions, rounds }: Report): string {
+  const { main, worse, others } = sections(rounds);
   return `# Benchmarks
 
-Use this page to compare Keel's speed and memory with those of etcd ${versions.etcd}. Three members of each store run side by side on one
-machine, and sync their logs to its disk. \`npm run bench -- --write-docs\` measures both and writes this page, and \`bench/README.md\` in
-the repository describes the method and each load.
+Three members of Keel and three of etcd ${versions.etcd} run side by side on one machine, and sync their logs to its disk.
+\`npm run bench -- --write-docs\` measures both and writes this page. The repository's \`bench/README.md\` describes the method and each load.
 
-**Compare the figures within a row, not between rows.** Rows are measured at different times, and the machine's speed varies.
-Only the ratios apply to other machines.
-
-## Results
-
-${publishedTable(rounds)}
+${comparisons(main)}
 
 - **The ratio** is Keel's figure divided by etcd's. A row has a **verdict** only if the ratio's confidence interval excludes 1.
 - **Generator's CPU** is the load generator's share of the CPU time, with Keel and with etcd. A large share narrows the ratio.
+- **Compare figures only within a row**, because the machine's speed varies between rows. Only the ratios apply to other machines.
+
+## Where else Keel costs more
+
+${comparisons(worse)}
+
+Some large requests, such as sorted lists, take two to four times etcd's CPU time, mostly under a small memory budget.
+The repository's \`test/suites/README.md\` lists the known cases.
+
+## Other results
+
+${comparisons(others)}
 
 ## On larger machines
 
-etcd spreads its work over all cores, while a Keel member does most of it on one thread. So etcd may be ahead on a large machine.
-The ceiling is the rate at which that thread of the leader would always be busy, computed from its CPU time for a call.
-It holds only for that row's clients: with another load generator, such as h2load, a call can cost less and the rate can be higher.
+etcd may be faster on more cores, because a Keel member does most of its work on one thread. The table shows the leader's CPU time per
+request. The ceiling is the rate at which its main thread would always be busy, with that row's load generator.
 
 ${rows(ceilingRows(rounds))}
 
-## Where Keel costs more
-
-Some large requests take two to four times etcd's CPU time, mostly under a small memory budget. Among them are sorted lists, deletes of
-most keys, and watches that replay a long history with gzip. \`test/suites/README.md\` in the repository lists the known cases.
-
 ## Machine and builds
 
-The last run had ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start
-means that other programs were running, or that other rounds had just ended.
+The machine had ${machine.memory} of memory, Linux ${machine.kernel} and ${machine.disk}. The last column is the share of all cores
+that other programs used just before each cluster started. On a quiet machine it is a few percent.
 
 ${rows(originRows(rounds))}
 `;
@@ -70,13 +73,23 @@ ${rows(originRows(rounds))}
 
 /** Says how each group of rounds was measured. Groups that were measured together share a line. With its head. */
 function originRows(rounds: readonly RoundReport[]): string[][] {
-  const groups = new Map<string, Set<string>>();
-  for (const { group = '', build, node = '', cpu = '', load = '' } of rounds) {
-    const origin = [build.replace('-dirty', ''), node, cpu, load].join('|');
-    groups.set(origin, (groups.get(origin) ?? new Set()).add(group));
+  const byOrigin = new Map<string, RoundReport[]>();
+  for (const round of rounds) {
+    const origin = [round.build.replace('-dirty', ''), round.node, round.cpu].join('|');
+    byOrigin.set(origin, [...(byOrigin.get(origin) ?? []), round]);
   }
-  const lines = [...groups].map(([origin, names]) => [[...names].join(', '), ...origin.split('|')]);
-  return [['groups of rounds', 'build', 'Node', 'CPU', 'load average at the start'], ...lines];
+  const lines = [...byOrigin].map(([origin, own]) => {
+    const groups = byOrigin.size === 1 ? ['all'] : [...new Set(own.map(({ group }) => group))];
+    return [groups.join(', '), ...origin.split('|'), otherProgramsText(own)];
+  });
+  return [['groups of rounds', 'build', 'Node', 'CPU', 'other programs'], ...lines];
+}
+
+function otherProgramsText(rounds: readonly RoundReport[]): string {
+  const percents = rounds.flatMap(({ otherCpuShare }) => otherCpuShare ?? []).map((share) => Math.round(100 * share));
+  if (percents.length < rounds.length) return 'not recorded';
+  percents.sort((a, b) => a - b);
+  return `median ${percents[Math.floor(percents.length / 2)]} %, at most ${percents.at(-1)} %`;
 }
 
 function rows([head, ...body]: string[][]): string {

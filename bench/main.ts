@@ -4,12 +4,12 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { loadavg, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/programs/binaries.js';
 import { measureClients } from './client.js';
 import { connectionStage } from './connections.js';
-import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
+import { mainTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStage } from './full.js';
 import { kubeStage } from './kube.js';
 import { kubernetesStages } from './kubernetes.js';
@@ -19,7 +19,7 @@ import type { RoundReport } from './metrics.js';
 import { medianOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, sidesOf, USAGE } from './options.js';
-import { machine } from './proc.js';
+import { busyShare, machine } from './proc.js';
 import type { Report } from './report.js';
 import { roundText, table, withFigures } from './report.js';
 import { smallStages } from './rounds.js';
@@ -62,7 +62,7 @@ async function main(): Promise<number> {
   }
   const report = await measure(stages, options);
   console.log(table(report, labelsOf(options)));
-  if (options.writeDocs) console.log(`\n${publishedTable(readDocs().rounds)}`);
+  if (options.writeDocs) console.log(`\n${mainTable(readDocs().rounds)}`);
   return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
 }
 
@@ -92,17 +92,20 @@ function findPrograms(options: BenchOptions): string | undefined {
 function firstFigures({ etcd, dir }: BenchOptions): void {
   const flags = [...(etcd ? ['--etcd', etcd] : []), ...(dir ? ['--dir', dir] : [])];
   spawnSync(process.execPath, [KEEL_PROGRAM, 'bench', ...flags], { stdio: 'inherit' });
-  console.error('\nbench: all other rounds follow, which takes about an hour; Ctrl-C ends them, --only picks some');
+  console.error('\nbench: all other rounds follow, which can take an hour; Ctrl-C ends them, --only picks some');
 }
 
 function chosenStages(options: BenchOptions): Stage[] {
+  const hasTool = findProgram('benchmark') !== undefined;
   const all: Stage[] = [
     ...kubernetesStages(options),
     ...slowDiskStages(options),
-    ...(findProgram('benchmark') ? [...lightStages(options), ...toolStages(options), ...largeStages(options)] : []),
+    ...(hasTool ? [...lightStages(options), ...toolStages(options)] : []),
     kubeStage(options),
     connectionStage(options),
     ...smallStages(options),
+    // These come last, so that a run that is cut short has all rows of the page's first table.
+    ...(hasTool ? largeStages(options) : []),
     fullStage(options),
   ];
   const isChosen = ({ group, name }: Stage['rounds'][number]): boolean => {
@@ -122,13 +125,17 @@ async function measure(stages: Stage[], options: BenchOptions): Promise<Report> 
   const git = ['describe', '--always', '--abbrev=8', '--dirty'];
   const build = options.writeDocs ? execFileSync('git', git, { cwd: REPO_ROOT, encoding: 'utf8' }).trim() : '';
   const report: Report = { machine: machine(options.dir ?? tmpdir()), versions: {}, rounds: [] };
-  const run = { build, node: process.version, cpu: report.machine.cpu, load: Math.round(loadavg()[0]!) };
+  const run = { build, node: process.version, cpu: report.machine.cpu };
   const [ours, ...others] = labelsOf(options);
   const total = options.repeat * stages.reduce((sum, { rounds }) => sum + rounds.length, 0);
   let done = 0;
   for (const stage of stages) {
+    // No member runs between two stages, so whatever uses the cores now is another program.
+    const otherCpuShare = await busyShare();
     const empty = () => Object.fromEntries(stage.labels.map((label) => [label, []]));
-    const rounds = stage.rounds.map(({ name, group }): RoundReport => ({ name, group, ...run, runs: empty() }));
+    const rounds = stage.rounds.map(
+      ({ name, group }): RoundReport => ({ name, group, ...run, otherCpuShare, runs: empty() }),
+    );
     report.rounds.push(...rounds);
     for (let i = 0; i < options.repeat; i++) {
       await runStage(stage, (name, slices, versions) => {

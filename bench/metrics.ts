@@ -134,8 +134,8 @@ export interface RoundReport {
   build: string;
   node?: string;
   cpu?: string | undefined;
-  /** The machine's load average when the run began. */
-  load?: number;
+  /** The share of all cores, from 0 to 1, that other programs used just before this round's members started. */
+  otherCpuShare?: number;
   /** Every slice, by system: ours first. The published table keeps only their median. */
   runs: Record<string, Metrics[]>;
   /** The number of slices of each system. */

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuMicros, statMicros } from '../src/tools/bench/costs.js';
 
 export { cpuMicros, writtenBytes } from '../src/tools/bench/costs.js';
@@ -31,6 +32,14 @@ export function processMemory(pid: number): ProcessMemory {
 /** Lets the peak memory of a process begin again at what is resident now. */
 export function resetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, '5');
+}
+
+/** Watches all cores for one second. @returns the share of their time in which they ran any program, from 0 to 1 */
+export async function busyShare(): Promise<number> {
+  const busyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+  const [before, began] = [busyMs(), performance.now()];
+  await sleep(1000);
+  return Math.min(1, (busyMs() - before) / ((performance.now() - began) * cpus().length));
 }
 
 /** Describes the machine of a run, one line for each property. */

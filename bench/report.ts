@@ -4,7 +4,7 @@ import { compare, intervalText } from '../src/tools/bench/method/statistics.js';
 import { CPU, pairsWithResults, resultFigure } from './figures.js';
 import type { Metrics, RoundReport } from './metrics.js';
 import { medianOf, quantiles } from './metrics.js';
-import { ceilingRows, summaryRows } from './summary.js';
+import { ceilingRows, summary, summaryRows } from './summary.js';
 
 export interface Report {
   machine: Record<string, string>;
@@ -44,7 +44,8 @@ const HEAD = [
 /** The report as tables for a terminal. @param labels the systems, ours first */
 export function table(report: Report, [ours, ...others]: readonly string[]): string {
   const { rounds } = report;
-  const tables = [roundRows(rounds), ceilingRows(rounds), ...others.map((other) => summaryRows(rounds, ours!, other))];
+  const summaries = others.map((other) => summaryRows(summary(rounds, other), ours!, other));
+  const tables = [roundRows(rounds), ceilingRows(rounds), ...summaries];
   const texts = tables.filter((rows) => rows.length > 1).map((rows, i) => align(rows, i === 0 ? 2 : 1));
   return [headLines(report), ...texts].map((lines) => lines.join('\n')).join('\n\n');
 }

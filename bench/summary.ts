@@ -31,9 +31,9 @@ const GENERATOR_SHARE = perOperation((run) => run.generatorShare);
 
 export const KUBERNETES = 'the traffic of Kubernetes';
 export const ORDINARY = {
-  slow: 'an ordinary cluster, 40 writes a second',
+  slow: 'an ordinary cluster, 40 writes per second',
   cold: 'an ordinary cluster in its first minute',
-  busy: 'an ordinary cluster, 300 writes a second',
+  busy: 'an ordinary cluster, 300 writes per second',
 };
 export const SLOW_DISK = {
   leader: "the leader's syncs take 50 ms longer",
@@ -41,30 +41,30 @@ export const SLOW_DISK = {
   tenth: 'every tenth sync of the leader takes 80 ms longer',
 };
 export const CONNECTION = 'a new connection with a client certificate for each range';
-export const LIGHT = '1,000 puts a second of 3 KB';
+export const LIGHT = '1,000 puts per second of 3 KB';
 
 /** The published table. A row is named as its round, unless it says otherwise. */
 const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string])[] = [
-  [ORDINARY.slow, CPU, '40 writes a second: CPU of three members for a write'],
-  [ORDINARY.cold, CPU, '40 writes a second: the same in the first minute'],
-  [ORDINARY.slow, DISK, '40 writes a second: written to three disks for a write'],
-  [ORDINARY.slow, SYNCS, '40 writes a second: syncs of three members for a write'],
-  [ORDINARY.slow, MEDIAN, '40 writes a second: median of a write'],
-  [ORDINARY.slow, P99, '40 writes a second: 99th percentile of a write'],
-  [ORDINARY.busy, CPU, '300 writes a second: CPU of three members for a write'],
-  [ORDINARY.busy, DISK, '300 writes a second: written to three disks for a write'],
-  [ORDINARY.busy, SYNCS, '300 writes a second: syncs of three members for a write'],
-  [SLOW_DISK.leader, MEDIAN, 'slow disk at the leader: median of a put there'],
-  [SLOW_DISK.leader, OTHERS_MEDIAN, 'slow disk at the leader: median of a put at the other members'],
-  [SLOW_DISK.follower, MEDIAN, 'slow disk at a follower: median of a put there'],
-  [SLOW_DISK.tenth, P99, 'every tenth sync of the leader is slow: 99th percentile of a put there'],
+  [ORDINARY.slow, CPU, '40 writes per second: CPU of three members per write'],
+  [ORDINARY.cold, CPU, '40 writes per second: CPU per write in the first minute'],
+  [ORDINARY.slow, DISK, '40 writes per second: written to three disks per write'],
+  [ORDINARY.slow, SYNCS, '40 writes per second: syncs of three members per write'],
+  [ORDINARY.slow, MEDIAN, '40 writes per second: median write latency'],
+  [ORDINARY.slow, P99, '40 writes per second: p99 write latency'],
+  [ORDINARY.busy, CPU, '300 writes per second: CPU of three members per write'],
+  [ORDINARY.busy, DISK, '300 writes per second: written to three disks per write'],
+  [ORDINARY.busy, SYNCS, '300 writes per second: syncs of three members per write'],
+  [SLOW_DISK.leader, MEDIAN, 'slow disk at the leader: median put latency there'],
+  [SLOW_DISK.leader, OTHERS_MEDIAN, 'slow disk at the leader: median put latency at the other members'],
+  [SLOW_DISK.follower, MEDIAN, 'slow disk at a follower: median put latency there'],
+  [SLOW_DISK.tenth, P99, 'every tenth sync of the leader is slow: p99 put latency there'],
   [KUBERNETES, RATE, 'Kubernetes: guarded writes, with watches'],
-  [KUBERNETES, CPU, 'Kubernetes: CPU of three members for a write'],
-  [KUBERNETES, P99, 'Kubernetes: 99th percentile of a write'],
-  [KUBERNETES, EVENT_P99, 'Kubernetes: 99th percentile of an event'],
+  [KUBERNETES, CPU, 'Kubernetes: CPU of three members per write'],
+  [KUBERNETES, P99, 'Kubernetes: p99 write latency'],
+  [KUBERNETES, EVENT_P99, 'Kubernetes: p99 event latency'],
   [KUBERNETES, ANONYMOUS, 'Kubernetes: anonymous memory of the largest member'],
-  [LIGHT, CPU, 'light load: CPU of three members for a put'],
-  [LIGHT, P99, 'light load: 99th percentile of latency'],
+  [LIGHT, CPU, 'light load: CPU of three members per put'],
+  [LIGHT, P99, 'light load: p99 put latency'],
   [LIGHT, ANONYMOUS, "light load: the leader's anonymous memory"],
   ['one member in a container of 256 MiB', MEMORY, 'anonymous memory in a container of 256 MiB'],
   ['puts of 256 B, 1 client', SERIAL_RATE, 'puts of 256 B, one at a time'],
@@ -74,16 +74,16 @@ const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string
   ['puts of 64 KiB, 32 clients', RATE],
   ['puts of 1 MiB, 8 clients', RATE],
   ['puts of 256 B with TLS, 1,000 clients', RATE],
-  ['puts of 256 B, 5 ms a sync, 1,000 clients', RATE],
-  ['puts of 256 B, 5 ms a sync, 1 client', SERIAL_RATE, 'puts of 256 B, 5 ms a sync, one at a time'],
+  ['puts of 256 B, 5 ms per sync, 1,000 clients', RATE],
+  ['puts of 256 B, 5 ms per sync, 1 client', SERIAL_RATE, 'puts of 256 B, 5 ms per sync, one at a time'],
   ['STM transactions, 100 clients', RATE],
   ['lease renewals, 200 clients', RATE],
   ['linearizable reads, 1,000 clients', RATE],
-  ['puts of 256 B, 1,000 clients', CPU, 'CPU of three members for a put of 256 B'],
+  ['puts of 256 B, 1,000 clients', CPU, 'CPU of three members per put of 256 B'],
   [CONNECTION, CPU, 'CPU for a new TLS connection with a client certificate'],
   ['puts of 256 B, 1,000 clients', PEAK, "the leader's peak memory, puts of 256 B"],
   ['puts of 4 KiB, 200 clients', PEAK, "the leader's peak memory, puts of 4 KiB"],
-  ['puts of 16 KiB, 100 clients', DISK, 'written to three disks for a put of 16 KiB'],
+  ['puts of 16 KiB, 100 clients', DISK, 'written to three disks per put of 16 KiB'],
   ['CPU to save 300 MB', TIME],
   ['CPU to restore 300 MB', TIME],
   ['CPU from a snapshot file to a serving member, 200 MB', TIME],
@@ -98,9 +98,25 @@ const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string
   ['range, linearizable, leader, 50 x 20', RATE, 'h2load: linearizable reads, 1,000 in flight'],
   ['range of 1,000 keys, leader, 10 x 2', RATE, 'h2load: the same range of 1,000 keys, 20 in flight'],
   ['watch, 1 writer, 1,000 watchers of one prefix', RATE, 'watch events for 1,000 watchers'],
-  ['kill -9 of the leader to the next acknowledged put', TIME, 'next put after kill -9 of the leader'],
-  ['idle, never used', CPU, 'CPU of three members for a second of idling'],
+  ['kill -9 of the leader to the next acknowledged put', TIME, 'pause in writes after the leader is killed'],
+  ['idle, never used', CPU, 'CPU of three idle members per second'],
   ['idle, never used', MEMORY, 'memory of a member that was never used'],
+];
+
+/** The rows that people decide by, whether or not Keel wins them. The page begins with these, in this order. */
+const MAIN_ROWS = [
+  'puts of 256 B, 1,000 clients',
+  'puts of 256 B, one at a time',
+  'linearizable reads, 1,000 clients',
+  'Kubernetes: guarded writes, with watches',
+  'watch events for 1,000 watchers',
+  'pause in writes after the leader is killed',
+  'slow disk at the leader: median put latency there',
+  '40 writes per second: median write latency',
+  '40 writes per second: CPU of three members per write',
+  'CPU of three members per put of 256 B',
+  "the leader's peak memory, puts of 256 B",
+  'memory of a member that was never used',
 ];
 
 /** @returns the names of the published rows that a round gives */
@@ -125,9 +141,20 @@ export function summary(rounds: readonly RoundReport[], other: string): Row[] {
   return ROWS.flatMap(([round, , work = round]) => measured.find((row) => row.work === work) ?? []);
 }
 
-/** The summary as a table with its head. */
-export function summaryRows(rounds: readonly RoundReport[], ours: string, other: string): string[][] {
-  const rows = summary(rounds, other).map(({ work, unit, comparison, generatorShares = [] }) => {
+/** Divides the comparison with etcd among the tables of the page, so that each row is in one of them. */
+export function sections(rounds: readonly RoundReport[]): Record<'main' | 'worse' | 'others', Row[]> {
+  const all = summary(rounds, 'etcd');
+  const rest = all.filter(({ work }) => !MAIN_ROWS.includes(work));
+  return {
+    main: MAIN_ROWS.flatMap((work) => all.find((row) => row.work === work) ?? []),
+    worse: rest.filter(({ comparison }) => comparison?.verdict === 'worse'),
+    others: rest.filter(({ comparison }) => comparison?.verdict !== 'worse'),
+  };
+}
+
+/** Rows of the summary as a table with its head. */
+export function summaryRows(shown: readonly Row[], ours: string, other: string): string[][] {
+  const rows = shown.map(({ work, unit, comparison, generatorShares = [] }) => {
     const shares = generatorShares.map((share) => Math.round(100 * share));
     return [work, ...cellsOf(comparison, unit), shares.length > 0 ? `${shares.join(' and ')} %` : ''];
   });
@@ -156,11 +183,11 @@ export function ceilingRows(rounds: readonly RoundReport[]): string[][] {
       perOperation((run) => run.figures?.[figure]).of(runs[label] ?? []) || 0;
     const main = of('keel', 'mainMicros');
     // Paced rounds and those with one client are bound by latency, and those with a slow disk include the CPU time of strace: no ceiling.
-    if (main === 0 || /1 client$|a sync|ordinary/.test(name)) return [];
+    if (main === 0 || /1 client$|per sync|ordinary/.test(name)) return [];
     const leaders = ['keel', 'etcd'].map((label) => (label in runs ? `${number(of(label, 'leaderMicros'))} µs` : ''));
     return [[name, `${number(main)} µs`, `${number(Number((1e6 / main).toPrecision(2)))} /s`, ...leaders]];
   });
-  return [['work', 'main thread', 'ceiling', "all threads of Keel's leader", "of etcd's"], ...rows];
+  return [['work', 'main thread', 'ceiling', "Keel's leader", "etcd's leader"], ...rows];
 }
 
 function number(value: number): string {

@@ -45,8 +45,8 @@ export function toolStages(options: BenchOptions): Stage<System>[] {
     stage([round('puts of 256 B with TLS', putsOf(256), 10, 1000, 5000)], { hasTls: true }),
     stage(
       [
-        round('puts of 256 B, 5 ms a sync', putsOf(256), 100, 1000, 5000),
-        round('puts of 256 B, 5 ms a sync', putsOf(256), 1, 1, 50),
+        round('puts of 256 B, 5 ms per sync', putsOf(256), 100, 1000, 5000),
+        round('puts of 256 B, 5 ms per sync', putsOf(256), 1, 1, 50),
       ],
       { slowDisk: { members: 3, ms: 5, every: 1 } },
     ),

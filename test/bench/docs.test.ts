@@ -1,10 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { markdown } from '../../bench/docs.js';
+import { markdown, readDocs } from '../../bench/docs.js';
 import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED, toMetrics, withBackground } from '../../bench/metrics.js';
 import { parseOptions, sidesOf } from '../../bench/options.js';
 import { withFigures } from '../../bench/report.js';
-import { rowsOf } from '../../bench/summary.js';
+import { rowNamesOf, rowsOf } from '../../bench/summary.js';
 import { Histogram } from '../../src/tools/bench/histogram.js';
 
 const RENEWALS = 'lease renewals, 200 clients';
@@ -38,7 +39,7 @@ test('the benchmark page shows a 99th percentile only if it rests on 10,000 call
     const latency = new Histogram();
     for (let i = 0; i < calls; i++) latency.record(8);
     const slices = times(4, toMetrics({ done: calls, failed: 0, elapsedMs: 1000, latency }, 1e6, 'own'));
-    return /light load: 99th.*/.exec(page('1,000 puts a second of 3 KB', slices, slices))![0];
+    return /light load: p99.*/.exec(page('1,000 puts per second of 3 KB', slices, slices))![0];
   };
   expect(rowWith(2500)).toContain('| 8 ms | 8 ms | 1.00x |');
   expect(rowWith(2499)).toContain('|  |  |  | too few samples |');
@@ -47,6 +48,32 @@ test('the benchmark page shows a 99th percentile only if it rests on 10,000 call
 test('the benchmark page shows a loss where less is better', () => {
   const text = page('CPU to save 300 MB', times(3, amountOf(200, 'ms', '')), times(3, amountOf(100, 'ms', '')));
   expect(text).toMatch(/\| CPU to save 300 MB \| 200 ms \| 100 ms \| 2\.00x \| .* \| WORSE \|/);
+});
+
+test('the benchmark page begins with twelve rows, and shows every other row that etcd wins before the rest', () => {
+  const report = readDocs();
+  const [main = '', worse = '', others = ''] = markdown(report).split('\n## ');
+  const namesIn = (text: string) => [...text.matchAll(/^\| (?!work )(.+?) \|/gm)].map(([, name]) => name);
+  expect(namesIn(main)).toHaveLength(12);
+  expect(worse.match(/WORSE/g) ?? []).toHaveLength(namesIn(worse).length);
+  expect(others).not.toContain('WORSE');
+  const measured = report.rounds.flatMap(({ name }) => rowNamesOf(name));
+  expect(namesIn(main + worse + others).sort()).toEqual(measured.sort());
+});
+
+test('the published benchmark page is the one that its JSON file gives', () => {
+  const published = readFileSync(new URL('../../docs/internals/benchmarks.md', import.meta.url), 'utf8');
+  expect(published).toBe(markdown(readDocs()));
+});
+
+test('the benchmark page says how much of the CPU other programs used, or that this is unknown', () => {
+  const pageOf = (...shares: { otherCpuShare?: number }[]) => {
+    const rounds = shares.map((share) => ({ name: 'puts', build: 'abc123', runs: {}, ...share }));
+    return markdown({ machine: {}, versions: {}, rounds });
+  };
+  const text = pageOf({ otherCpuShare: 0.4 }, { otherCpuShare: 0 }, { otherCpuShare: 0.02 });
+  expect(text).toContain('| median 2 %, at most 40 % |');
+  expect(pageOf({ otherCpuShare: 0 }, {})).toContain('| not recorded |');
 });
 
 test('the benchmark page leaves out a pair in which a slice has failed', () => {
