@@ -39,7 +39,7 @@ export interface TestClusterMember extends MemberInfo {
    * behind a cut, when it listens.
    */
   restart(): Promise<void>;
-  /** Freezes the process with SIGSTOP: its connections stay open, and nothing answers. Windows cannot do this. */
+  /** Freezes the process with SIGSTOP: its connections stay open, and nothing responds. Windows cannot do this. */
   pause(): Promise<void>;
   /** Lets a paused member go on. Resolves when the running members serve again, if they are a quorum. */
   resume(): Promise<void>;
@@ -98,7 +98,7 @@ const checkSlow = optionCheck<TestSlowOptions>('slow', { byMs: true, disk: true 
 
 const OWN_FLAGS = /^(name|data-dir|config-file|(listen|(initial-)?advertise)-(client|peer)-urls|initial-cluster)$/;
 
-/** Starts a single member on free ports in a temporary folder. Resolves when it serves. */
+/** Starts a single member on free ports in a temporary directory. Resolves when it serves. */
 export async function startTestMember(options: TestMemberOptions = {}): Promise<TestMember> {
   checkMember(options);
   const flags = checkFlags('startTestMember', options.flags, OWN_FLAGS);
@@ -106,7 +106,7 @@ export async function startTestMember(options: TestMemberOptions = {}): Promise<
   return Object.assign(members[0]!, { endpoints, client, clientLink, stop, [Symbol.asyncDispose]: stop });
 }
 
-/** Starts three members on free ports in a temporary folder. Resolves when all serve. */
+/** Starts three members on free ports in a temporary directory. Resolves when all serve. */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkCluster(options);
   const { size = 3, flags } = options;

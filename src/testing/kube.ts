@@ -18,7 +18,7 @@ export interface TestKube {
   readonly kubeconfig: string;
   /** An administrator's client; stop() closes it. */
   readonly client: HttpApiClient;
-  /** Ends the process and removes its folder. */
+  /** Stops the process and removes its directory. */
   stop(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -32,7 +32,7 @@ const check = optionCheck<TestKubeOptions>(
 /** `node` is among them because the pods of a process node would outlive the test. */
 const OWN_FLAGS = /^(data-dir|kubeconfig|bind-address|secure-port|node)$/;
 
-/** Starts a Kubernetes API with its controllers on a free port in a temporary folder. Resolves when it takes pods. */
+/** Starts a Kubernetes API with its controllers on a free port in a temporary directory. Resolves when it accepts pods. */
 export async function startTestKube(options: TestKubeOptions = {}): Promise<TestKube> {
   check(options);
   const { nodes = 0 } = options;
