@@ -163,7 +163,7 @@ export class LocalMembers {
     const { process } = this.get(name);
     return this.#poll(`${name} runs, but does not serve`, async (view) => {
       const member = view.members.find((one) => one.name === name);
-      if (member === undefined || member.state === 'down') throw new Error(await whyDown(process));
+      if (member === undefined || member.state === 'down') throw await whyDown(process);
       if (member.state === 'paused') return 'it is paused';
       if (member.report === null) return undefined;
       const obstacle = view.obstacleOf(member);
@@ -185,17 +185,30 @@ export class LocalMembers {
   }
 }
 
+/** A member has not started because of its data. */
+export class DataFailure extends Error {}
+
 /** Finds the reason in the last line of the member's log that has an error, or else in what it has printed beside the log. */
-async function whyDown(process: MemberProcess): Promise<string> {
+async function whyDown(process: MemberProcess): Promise<Error> {
   const { name, failure } = process;
-  if (failure === null) return `${name} was stopped by another command`;
+  if (failure === null) return new Error(`${name} was stopped by another command`);
   // A member ends without an error only when it has been removed.
   if (failure.code === 0)
-    return `${name} was removed from the cluster; "keel cluster remove ${name}" deletes it from the file`;
+    return new Error(`${name} was removed from the cluster; "keel cluster remove ${name}" deletes it from the file`);
   const lines = failure.code === null ? [] : await process.lastLines();
-  const logged = lines.map((line) => /^\{.*?"error":("(?:[^"\\]|\\.)*")/.exec(line)?.[1]).findLast(Boolean);
-  const reason = logged === undefined ? lines.find((line) => !line.startsWith('{')) : JSON.parse(logged);
-  return `${name} has ended with ${failure.how}${reason ? `: ${reason}` : ''}`;
+  const logged = lines.map(fieldsOf).findLast(({ error }) => error);
+  const reason = logged?.error ?? lines.find((line) => !line.startsWith('{'));
+  const message = `${name} has ended with ${failure.how}${reason ? `: ${reason}` : ''}`;
+  return logged?.['data-dir'] === undefined ? new Error(message) : new DataFailure(message);
+}
+
+function fieldsOf(line: string): { error?: string; 'data-dir'?: string } {
+  try {
+    return JSON.parse(line) ?? {};
+  } catch {
+    // Node and the flags' parser print plain text.
+    return {};
+  }
 }
 
 /** Logs only warnings, unless the configuration file or a variable sets the log level. */

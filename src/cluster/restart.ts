@@ -1,6 +1,7 @@
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 import { awaitService, resolveName } from './fault-commands.js';
 import type { LocalMembers } from './local-members.js';
+import { DataFailure } from './local-members.js';
 import { askStoredLists, compareMembers, hasData } from './stored-members.js';
 
 /** `keel cluster restart`. @param file the configuration as the file has it now */
@@ -20,7 +21,7 @@ export async function restart(members: LocalMembers, file: ClusterConfig, word =
   if (mismatch !== undefined) throw new Error(mismatch.advice);
   members.start(name, found?.list.members);
   const obstacles = await awaitService(members, [name]).catch((err: Error) => {
-    if (!err.message.includes(settings.dataDir) || members.config.members.length < 3) throw err;
+    if (!(err instanceof DataFailure) || members.config.members.length < 3) throw err;
     throw new Error(
       `${err.message}\nTo give it the data of the others, run "keel cluster remove ${name}" and "keel cluster add ${name}"`,
     );

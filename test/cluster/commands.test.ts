@@ -36,6 +36,22 @@ describe('keel cluster', needsSystem('linux'), () => {
     expect(await cluster.ok('logs a')).toContain('failed to verify flags');
   });
 
+  test('restart suggests replacing a member whose data is rejected, but not one with a wrong flag', async () => {
+    await using cluster = await LocalCluster.of(['a', 'b', 'c']);
+    await cluster.ok('up --detach');
+    const dataDir = join(cluster.dir, 'data', 'a');
+    cluster.edit('"flags": {}', `"flags": { "audit-log-path": ${JSON.stringify(join(dataDir, 'member'))} }`);
+    const wrongFlag = await cluster.refused('restart a');
+    expect(wrongFlag).toMatch(/a has ended with status 1: .*audit/);
+    expect(wrongFlag).not.toContain('keel cluster remove');
+
+    cluster.edit(/"audit-log-path": ".*?"/, '"on-disk-damage": "stop"');
+    rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
+    expect(await cluster.refused('restart a')).toMatch(/damaged log.*\n.*run "keel cluster remove a" and/);
+    await cluster.ok('remove a');
+    await cluster.ok('add a');
+  });
+
   test('status and stop find a cluster whose file is broken or gone, but not the cluster of another file', async () => {
     await using cluster = await LocalCluster.of(['a']);
     await cluster.ok('up -d');

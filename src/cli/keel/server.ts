@@ -6,6 +6,7 @@ import { redactedArgs } from '../../base/util/text/redact.js';
 import { SUPERVISED } from '../../cluster/member-channel.js';
 import type { RunningMember, StartOptions } from '../../index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
+import { isDataFailure } from '../../store/embed/start-member.js';
 import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { sizeHeapFor } from '../../tools/v8/size-heap.js';
 import { outliveReaders } from './closed-pipes.js';
@@ -146,7 +147,8 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
       if ((await serve(member, log)) === 'stopped') return;
     } while (config.member.membersFile);
   } catch (err) {
-    log.error('failed to start the member', { error: (err as Error).message });
+    const fields = isDataFailure(err) ? { 'data-dir': config.member.dataDir } : {};
+    log.error('failed to start the member', { error: (err as Error).message, ...fields });
     process.exitCode = 1;
     return;
   }

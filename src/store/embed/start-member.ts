@@ -56,6 +56,8 @@ import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
 import { openTracer } from './tracing.js';
 
+export { isDataFailure } from '../server/index.js';
+
 /** Member that runs in this process. */
 export interface RunningMember {
   /** URLs with the ports that were bound, as `http://127.0.0.1:2379`. */

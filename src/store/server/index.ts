@@ -24,6 +24,6 @@ export { ANONYMOUS } from './requests/call-identity.js';
 export { checkPeerUrls, findSameUrls, TCP_ONLY } from './requests/peer-urls.js';
 export { asListed } from './start/bootstrap.js';
 export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './start/restore.js';
-export { openMember } from './start/run.js';
+export { isDataFailure, openMember } from './start/run.js';
 export { GRANT_COST, putCost, txnCost } from './state/quota.js';
 export type { AuthResults } from './state/results.js';

@@ -41,6 +41,14 @@ import { askForViews } from './source-views.js';
 import { Storage } from './storage.js';
 import { answeredWithoutTls, plaintextPeers, Survey } from './survey.js';
 
+/** What the data directory holds, or lacks, does not allow a start with these flags. */
+class StartRefusal extends ConfigError {}
+
+/** Whether a start has failed because of the member's data, and not because of a port, a certificate or a flag alone. */
+export function isDataFailure(err: unknown): boolean {
+  return err instanceof StartRefusal || err instanceof DamageError;
+}
+
 const FORCED_EMPTY =
   '--force-new-cluster has nothing to force, so this member starts an empty cluster; ' +
   'if it should have data, stop it, and correct --data-dir or put the data back';
@@ -104,7 +112,7 @@ class Start {
         const facts = this.#inspect();
         const config = this.#config;
         const action = decide(facts, config);
-        if (typeof action === 'string') throw new ConfigError(action);
+        if (typeof action === 'string') throw new StartRefusal(action);
         if (action.kind !== 'ask' && action.kind !== 'download') this.#endSurvey();
         this.#damage = null;
         try {
