@@ -14,7 +14,8 @@ export function readDocs(): Report {
 /** Replaces the published results. */
 export function writeDocs(report: Report): void {
   writeJson(path('json'), report);
-  writeFileSync(path('md'), markdown(report));
+  // The file's numbers are rounded, and `--page` must give the same page from them.
+  writeFileSync(path('md'), markdown(readDocs()));
 }
 
 /** Writes a line for each run, and replaces the file in one step. */
