@@ -25,13 +25,15 @@ export class ClusterView {
       .sort((a, b) => b.report!.term - a.report!.term);
   }
 
-  /** Whether a majority of the voters runs, and is not cut from this member. */
-  reachesQuorum({ name, state, report }: MemberView): boolean {
+  /**
+   * Whether a majority of the voters runs, and is not cut from this member.
+   * @param countsOthers whether to count the members that run elsewhere. All that is known of them is whether there is a leader.
+   */
+  reachesQuorum({ name, state, report }: MemberView, countsOthers = report?.leaderId !== null): boolean {
     const reaches = (other: MemberView): boolean => isRunning(other.state) && !this.#faults.isCut(name, other.name);
     const hasVote = (voter: ListedMember): boolean => {
       const local = this.#localOf(voter);
-      // All that is known of a member which runs elsewhere is whether there is a leader.
-      return local === undefined ? report?.leaderId !== null : reaches(local);
+      return local === undefined ? countsOthers : reaches(local);
     };
     const voters = this.#newestListWith(report).filter(({ isLearner }) => !isLearner);
     const votes = voters.length > 0 ? voters.map(hasVote) : this.members.map(reaches);

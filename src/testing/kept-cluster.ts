@@ -90,7 +90,9 @@ export class KeptCluster {
   async #isReady(name: string): Promise<boolean> {
     const view = await this.members.view(PROBE_MS);
     const member = view.members.find((other) => other.name === name)!;
-    if (this.#cutFrom(name).length > 0 || !view.reachesQuorum(member)) return member.report !== null;
+    // A member that the test runs itself may be about to vote, so the wait goes on.
+    const countsOthers = true;
+    if (this.#cutFrom(name).length > 0 || !view.reachesQuorum(member, countsOthers)) return member.report !== null;
     return member.state === 'up' && this.#reads(name);
   }
 

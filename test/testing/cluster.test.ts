@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { TestCluster, TestClusterMember } from '../../src/testing/index.js';
 import { startTestCluster, startTestMember } from '../../src/testing/index.js';
-import { REPO_ROOT } from '../support/programs/binaries.js';
+import { freePorts } from '../support/network/ports.js';
+import { KEEL_PROGRAM, REPO_ROOT } from '../support/programs/binaries.js';
 import { extended, skipFor } from '../support/vitest/tiers.js';
 
 const answers = ({ endpoint }: { endpoint: string }) =>
@@ -44,6 +45,34 @@ describe('startTestMember', () => {
     await member.restart();
     expect([member.pid === first, process.kill(member.pid!, 0)]).toEqual([false, true]);
     await expect.poll(async () => (await member.log()).match(/"keel-version"/g)?.length).toBe(2);
+  });
+
+  test('restart() waits until the member serves, also if its quorum needs a member that the test has added', async () => {
+    await using member = await startTestMember();
+    const [clientUrl, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
+    const { members } = await member.client.cluster.memberAdd([peerUrl]);
+    const restarted = member.restart().then(() => 'restarted');
+    await expect.poll(() => member.log()).toContain('not serving clients yet');
+    expect(await Promise.race([restarted, 'waits'])).toBe('waits');
+
+    const list = members.map(({ name, peerUrls }) => `${name || 'added'}=${peerUrls[0]}`);
+    const flags = {
+      name: 'added',
+      'data-dir': join(dirname(member.dataDir), 'added'),
+      'listen-client-urls': clientUrl,
+      'advertise-client-urls': clientUrl,
+      'listen-peer-urls': peerUrl,
+      'initial-advertise-peer-urls': peerUrl,
+      'initial-cluster': list.join(),
+      'initial-cluster-state': 'existing',
+    };
+    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+    const added = spawn(process.execPath, [KEEL_PROGRAM, 'server', ...args], { stdio: 'ignore' });
+    onTestFinished(() => void added.kill('SIGKILL'));
+    await restarted;
+    await member.client.put('a', '1');
+    added.kill('SIGKILL');
+    await once(added, 'exit');
   });
 
   test('a cut client link keeps its own clients away until it is healed, and no others', async () => {
