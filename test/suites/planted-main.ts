@@ -86,5 +86,5 @@ for (const bug of values.only.split(',').flatMap(bugsNamed)) {
   }
 }
 const found = results.filter(Boolean).length;
-console.log(`${found} of ${results.length} searches found their bug. Nine tenths must.`);
+console.log(`${found} of ${results.length} searches found their bug. The suite passes if at least nine in ten do.`);
 process.exitCode = found >= 0.9 * results.length ? 0 : 1;
