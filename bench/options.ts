@@ -78,14 +78,14 @@ export interface BenchOptions {
 
 export const USAGE = `npm run bench -- [options]
   --etcd PATH         a real etcd to run beside, with the same load in the same run (or KEEL_BENCH_ETCD)
-  --older FOLDER      a built copy of an earlier Keel to run beside; may be given several times
+  --older DIR         a built copy of an earlier Keel to run beside; may be given several times
   --other-flags=LIST  also runs this Keel with these flags, comma-separated
   --no-etcd           leaves etcd out of the table's rounds, to compare with another Keel in less time
   --kube-apiserver PATH
                       a real kube-apiserver to run beside ours in the group kube, on the etcd that is named
   --only LIST         groups of rounds, comma-separated: ${GROUPS.join(', ')}
   --match REGEXP      only rounds whose name matches, or that of one of their rows in the published table
-  --duration SECONDS  of eight slices, default 4. etcd's benchmark tool gets calls in proportion
+  --duration SECONDS  of eight slices, default 4. etcd's benchmark tool gets requests in proportion
   --quick             one second each, 100,000 keys, and a tenth of the sizes in the groups kubernetes and ordinary
   --repeat N          measures everything on N sets of new clusters, and pools their slices; default 1
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
@@ -96,7 +96,7 @@ export const USAGE = `npm run bench -- [options]
   --generator WHICH   auto (h2load where it is on PATH and can do the round) or own
   --subject WHICH     keel, or etcd: etcd against etcd shows the noise
   --node-args LIST    arguments for our members' node, comma-separated
-  --dir FOLDER        where the members keep their data, default the system's temporary folder
+  --dir DIR           where the members keep their data, default: the system's temporary directory
   --json FILE         where the metrics go as JSON
   --table             only the rounds of the published table, beside the programs of npm run tools
   --write-docs        the same, and writes docs/internals/benchmarks.md and .json; needs Node 24.

@@ -12,10 +12,10 @@ import { strykerModule, strykerUrl } from './mutate/stryker.mjs';
 
 const USAGE = `usage: npm run mutate -- PATH... [--sample N] [--seed S] [--tests PATH]... [--jobs N]
 
-  PATH          a folder or file below src/ whose lines are changed, such as src/store/raft
+  PATH          a directory or file below src/ whose lines are changed, such as src/store/raft
   --sample N    try only N of its mutants; default: all
   --seed S      the same seed draws the same sample; default: a new one
-  --tests PATH  a folder or file of tests to run; default: the folder of test/ that mirrors each PATH
+  --tests PATH  a directory or file of tests to run; default: the directory of test/ that mirrors each PATH
   --jobs N      mutants that are tried at a time; default: one for each core
 `;
 /** Below the project, so that the copy in which Stryker works finds node_modules without a link. */
@@ -125,7 +125,7 @@ function fromRoot(path) {
   return posix.normalize(path.replaceAll('\\', '/')).replace(/\/$/, '');
 }
 
-/** Returns the folder of test/ that mirrors a path of src/, or else the nearest one above it. */
+/** Returns the directory of test/ that mirrors a path of src/, or else the nearest one above it. */
 function mirrorOf(path) {
   let folder = path.replace(/^src/, 'test');
   while (!statSync(folder, { throwIfNoEntry: false })?.isDirectory()) folder = posix.dirname(folder);

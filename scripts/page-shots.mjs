@@ -1,5 +1,5 @@
 /**
- * `node scripts/page-shots.mjs [FOLDER] [dark]`: takes pictures of both pages, docs/store/page.png and docs/kubernetes/page.png, of a
+ * `node scripts/page-shots.mjs [DIR] [dark]`: takes pictures of both pages, docs/store/page.png and docs/kubernetes/page.png, of a
  * local cluster with a few keys and of simulated nodes with a few pods. Needs a build, and chromium on PATH or in CHROMIUM.
  */
 import { execFile, spawn } from 'node:child_process';

@@ -18,7 +18,7 @@ import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, fail, npmCommand, root, say } from './ensure.mjs';
 
 const USAGE = `Usage: npm run release -- [flags]
-  --out DIR         the folder for the files, which must be empty; default: release/
+  --out DIR         the directory for the files, which must be empty; default: release/
   --registry PATH   push the image to PATH/keel and the chart to PATH/charts/keel; log in with the builder and helm first
   --plain-http      the registry has no TLS
   --builder NAME    docker, podman, buildah, or none for no image; default: the first that works

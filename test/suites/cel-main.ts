@@ -11,11 +11,11 @@ import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run suite -- cel [OPTIONS] [FILE...]
 
-Compares the results and the estimated costs of the expressions in test/kube/api/cel/*.txt, and the answers to
+Compares the results and the estimated costs of the expressions in test/kube/api/cel/*.txt, and the responses to
 test/kube/apiserver/crd/schemas.txt. With files, compares the estimate of every rule in their CustomResourceDefinitions.
 
   --specification DIR  also run tests/simple/testdata of the Go module cel.dev/expr, and compare its expressions
-  --write              write the answers of kube-apiserver into schemas.txt
+  --write              write the responses of kube-apiserver into schemas.txt
   --words              compare the texts of failed evaluations too
 
 It needs Linux, and the programs of \`npm run tools -- etcd-3.5 kubernetes\`.

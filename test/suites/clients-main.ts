@@ -1,4 +1,4 @@
-/** `npm run suite -- clients`: programs with other people's client libraries, no call of which may fail. */
+/** `npm run suite -- clients`: programs with other people's client libraries run on Keel, and no request may fail. */
 import type { StoreKind } from '../support/programs/binaries.js';
 import { missing } from '../support/programs/binaries.js';
 import { runInformer } from './clients/informers.js';
@@ -10,15 +10,15 @@ import { table } from './clients/table.js';
 import { suiteArgs } from './suite-args.js';
 
 const NAMES = [...PROGRAMS, ...INFORMERS].map((p) => p.name);
-const USAGE = `usage: npm run suite -- clients [--clients A,B] [--full S] [--steady S] [--kill S] [--rate N] [--etcd PATH] [--cache FOLDER]
+const USAGE = `usage: npm run suite -- clients [--clients A,B] [--full S] [--steady S] [--kill S] [--rate N] [--etcd PATH] [--cache DIR]
 
   --clients A,B   of ${NAMES.join(', ')}; default: all
   --full S        seconds at full speed, default 60; 0 leaves the stage out
   --steady S      seconds at a steady rate, default 60
   --kill S        seconds at that rate in which the leader is killed and started again, default 60, at least 40
-  --rate N        calls a second of each of a program's workers, default 20
+  --rate N        requests per second for each of a program's workers, default 20
   --etcd PATH     does the same to a cluster of this real etcd, first, and prints both
-  --cache FOLDER  where clients are installed, default KEEL_TEST_CLIENTS or ${cacheFolder()}
+  --cache DIR     where clients are installed, default KEEL_TEST_CLIENTS or ${cacheFolder()}
 `;
 
 function parse() {

@@ -11,15 +11,15 @@ import { findProgram, missing } from '../support/programs/binaries.js';
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);
 
-const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--unmarked] [--programs FOLDER] [--dir FOLDER] [TESTS...]
+const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--unmarked] [--programs DIR] [--dir DIR] [TESTS...]
 
   TESTS               pattern for the names of tests; each runs on a cluster of its own.
                       Default: ${GROUPS.map((group) => `'sig-(${group})'`).join(' ')}
   --skip PATTERN      leaves out tests with such names: '\\[Serial\\]'
   --unmarked          runs the tests of stable features that are not marked as conformance instead
-  --programs FOLDER   where the tests are, or are built with Go (5 to 20 minutes). Default: KEEL_TEST_E2E_BIN's folder, or
+  --programs DIR      where the tests are, or are built with Go (5 to 20 minutes). Default: KEEL_TEST_E2E_BIN's directory, or
                       ${CACHE}
-  --dir FOLDER        where clusters and logs go. Default: a new one in the system's for temporary files
+  --dir DIR           where clusters and logs go. Default: a new temporary directory
 `;
 
 function parse() {

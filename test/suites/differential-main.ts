@@ -1,4 +1,4 @@
-/** `npm run suite -- differential`: random histories done to Keel and to a real etcd; every answer must be the same. */
+/** `npm run suite -- differential`: random histories go to Keel and to a real etcd; every response must be the same. */
 
 import { runDifferential } from '../support/differential/run.js';
 import { missing, missingProgram } from '../support/programs/binaries.js';

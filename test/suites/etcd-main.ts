@@ -21,8 +21,8 @@ Runs the tests of etcd ${RELEASE} on Keel. Needs Linux, Go, and \`npm run tools 
   --run PATTERN       only tests with such names, as for go test: 'TestKV', 'Regression/Issue13766'
   --keelctl           the client of the common and e2e tests is keelctl, not etcd's etcdctl
   --etcd              the server is the real etcd, to compare. It has no failpoints, so most robustness tests are skipped
-  --programs FOLDER   where the tests are built. Default: ${CACHE}
-  --dir FOLDER        where logs and the reports of failures go. Default: a new temporary folder
+  --programs DIR      where the tests are built. Default: ${CACHE}
+  --dir DIR           where logs and the reports of failures go. Default: a new temporary directory
 `;
 
 /**

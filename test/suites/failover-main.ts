@@ -10,7 +10,7 @@ import { positive, suiteArgs } from './suite-args.js';
 const USAGE = `usage: npm run suite -- failover [--rounds N] [--layouts N] [--seed N] [--keel PATH]
 
   --rounds N    faults; default 8
-  --layouts N   programs in each round; default 13. Many more overload two cores, and calls then fail on both clusters
+  --layouts N   programs in each round; default 13. Many more overload two cores, and requests then fail on both clusters
   --seed N      seed of the first round; default: a random one
   --keel PATH   dist/cli/keel.js of another build
 

@@ -29,7 +29,7 @@ Boots a Debian without a network, as an ordinary process. Its system is built on
       crash              drawn states of a disk after a power cut
       arm                the package on ARM64, with a data directory from x64
   --seed N               default: a new one
-  --dir DIR              works in this folder and keeps it; with the same seed, crash judges the same states of its recordings again
+  --dir DIR              works in this directory and keeps it; with the same seed, crash judges the same states of its recordings again
 
   --mixes N              memory: default 10
   --scenarios NAME,...   crash: default ${Object.keys(SCENARIOS)}

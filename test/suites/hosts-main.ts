@@ -12,14 +12,14 @@ import { judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel FOLDER] [--size MB] [--dir FOLDER] [--keep]
+const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel DIR] [--size MB] [--dir DIR] [--keep]
 
   --etcd PATH      a real etcd (3.6 or newer) that suffers the same; without it Keel runs alone
   --only LIST      default: all but join
   --repeat N       new clusters for each fault, default 1
-  --keel FOLDER    another checkout of Keel, built
+  --keel DIR       another checkout of Keel, built
   --size MB        of the database in join, default 2000
-  --dir FOLDER     for data and logs, default the system's for temporary files
+  --dir DIR        where data and logs go, default: the system's temporary directory
   --keep           keeps all logs, not only those of faults with a problem
 
 ${Object.entries(FAULTS)

@@ -6,14 +6,14 @@ import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
 import { missing } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir DIR]
 
   --cycles N      default 100
   --lossy WHICH   in which cycles a member's unsynced log bytes die with it; half (default): in every other stretch
   --seed S        default: from the clock
   --clients N     default 6
   --per-epoch N   cycles between two checks, default 10
-  --dir FOLDER    where the clusters' folders go, default the system's for temporary files
+  --dir DIR       where the clusters keep their data, default: the system's temporary directory
 `;
 
 async function main(): Promise<number> {

@@ -5,11 +5,11 @@ import { runKubeChaos } from '../kube/support/chaos/kube-chaos.js';
 import { missing } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- kube-chaos [--minutes N] [--seed S] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- kube-chaos [--minutes N] [--seed S] [--dir DIR]
 
   --minutes N     how long processes fail, default 10
   --seed S        default: from the clock
-  --dir FOLDER    where the cluster's folder goes, default the system's for temporary files
+  --dir DIR       where the cluster keeps its data, default: the system's temporary directory
 `;
 
 async function main(): Promise<number> {

@@ -10,21 +10,21 @@ import { subjectsOf } from '../kube/support/differential/subjects.js';
 import { rerunOnLoopback } from './loopback-only.js';
 import { positive } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- kube-differential [OPTIONS] [FILE|FOLDER...]
+const USAGE = `usage: npm run suite -- kube-differential [OPTIONS] [FILE|DIR...]
 
 Without files, samples of every kind are tried, with each field of their types set, left out and spoiled in turn.
 With files, the manifests in them are tried, and the fields that they have.
 
   --kind REGEXP  only these kinds: 'Service|Ingress.*'. The kind AsNode stands for requests that nodes make
   --chains N     in place of objects, compare the users of N generated certificate chains
-  --sequences N  in place of objects, compare the answers, reviews and watch events of N drawn sequences, in which CRDs,
+  --sequences N  in place of objects, compare the responses, reviews and watch events of N drawn sequences, in which CRDs,
                  webhooks and policies come and go between writes. A single sequence prints its steps
   --workloads N  in place of objects, run Kubernetes' controllers on both servers until N drawn workloads are at rest
   --share N      share of the spoiled values to try, 0 to 1; default 1
   --seed N       chooses that share, the chains, or the first sequence or workload; default 1
   --words        compare all messages, not only the words that programs look for
   --examples N   lines to print of each group of like differences; default 1
-  --cache DIR    keep the answers of kube-apiserver there, and use those that are there
+  --cache DIR    keep the responses of kube-apiserver there, and use those that are there
 
 It needs Linux, and the programs of \`npm run tools -- etcd-3.5 kubernetes\`.
 `;

@@ -15,7 +15,7 @@ const USAGE = `usage: npm run suite -- memory [--limit SIZE] [--minutes N] [--lo
   --limit SIZE  the limit that the members are told of, default 256MiB; none is set
   --minutes N   default 5
   --load NAME   ${Object.keys(LOADS).join(', ')}; default steady
-  --rate PUTS   puts a second of the load steady, default 100
+  --rate PUTS   puts per second in the load steady, default 100
   --members N   default 3; under the load steady, one of them then is away until it needs a snapshot, again and again
 `;
 

@@ -7,15 +7,15 @@ import type { SoakReport } from '../support/soak/soak.js';
 import { runSoak } from '../support/soak/soak.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- soak [--minutes N] [--interval SECONDS] [--rate OPS] [--dir FOLDER]
-       npm run suite -- soak --quiet [--no-backup] [--minutes N] [--interval SECONDS] [--dir FOLDER]
+const USAGE = `usage: npm run suite -- soak [--minutes N] [--interval SECONDS] [--rate OPS] [--dir DIR]
+       npm run suite -- soak --quiet [--no-backup] [--minutes N] [--interval SECONDS] [--dir DIR]
 
   --quiet             a small Kubernetes cluster's traffic, with TLS and a backup, in place of the busy load
   --no-backup         leaves the backup out of the quiet setting
   --minutes N         default 10, or 90 with --quiet. A shorter quiet run gives no verdict, and exits with 3
   --interval SECONDS  between two samples, default 10, at most a sixth of the whole
-  --rate OPS          calls a second, default 1000
-  --dir FOLDER        where the cluster's folder goes, default the system's for temporary files
+  --rate OPS          requests per second, default 1000
+  --dir DIR           where the cluster keeps its data, default: the system's temporary directory
 `;
 
 async function main(): Promise<number> {

@@ -17,7 +17,7 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
 
   --runs N         workloads to draw, default 100; each takes about ten seconds
   --seed N         seed of the first workload; the next has N + 1. Default: a new one
-  --beside SERVER  the other server: etcd-3.7 (the default), keel-0.3.0 to keel-0.9.0, or the folder of a built Keel
+  --beside SERVER  the other server: etcd-3.7 (the default), keel-0.3.0 to keel-0.9.0, or the directory of a built Keel
   --keel SERVER    the Keel under test, named in the same way. Default: this one
   --no-costs       reports outcomes only
   --verbose        prints the CPU time and memory of every step
