@@ -22,6 +22,7 @@ export class ClusterView {
     this.#faults = faults;
     [this.leader] = members
       .filter((member) => member.state === 'up' && roleOf(member) === 'leader' && this.reachesQuorum(member))
+      .filter((member) => !this.#isOfAnotherCluster(member))
       .sort((a, b) => b.report!.term - a.report!.term);
   }
 
@@ -48,12 +49,20 @@ export class ClusterView {
     return reports.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
   }
 
+  /** As at the start, the cluster is the one to which most members belong. */
+  #isOfAnotherCluster({ report }: MemberView): boolean {
+    const ids = this.members.flatMap((member) => member.report?.clusterId ?? []);
+    const sizeOf = (clusterId: string): number => ids.filter((id) => id === clusterId).length;
+    return report !== null && ids.some((id) => sizeOf(id) > sizeOf(report.clusterId));
+  }
+
   #localOf({ id, peerUrls }: ListedMember): MemberView | undefined {
     return this.members.find((member) => member.report?.id === id || isSameMember(member, { peerURLs: peerUrls }));
   }
 
   /** @returns why it is no use to wait until this member serves, or null if it can come to serve */
   obstacleOf(member: MemberView): string | null {
+    if (this.#isOfAnotherCluster(member)) return 'it has the data of another cluster';
     const { leader } = this;
     if (leader !== undefined && !this.#faults.isCut(member.name, leader.name)) return null;
     if (!this.reachesQuorum(member)) return 'it reaches no quorum';

@@ -10,6 +10,7 @@ export const SERVES = 'serves';
 /** A member's own view. IDs are hexadecimal. */
 export interface MemberReport {
   readonly id: string;
+  readonly clusterId: string;
   /** Null if the member knows no leader. */
   readonly leaderId: string | null;
   readonly isLearner: boolean;

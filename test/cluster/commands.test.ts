@@ -1,7 +1,7 @@
 // @module-tag extended
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
@@ -50,6 +50,28 @@ describe('keel cluster', needsSystem('linux'), () => {
     expect(await cluster.refused('restart a')).toMatch(/damaged log.*\n.*run "keel cluster remove a" and/);
     await cluster.ok('remove a');
     await cluster.ok('add a');
+  });
+
+  test('a member on the data of another cluster is not reported as serving, and never as the leader', async () => {
+    await using cluster = await LocalCluster.of(['a', 'b', 'c']);
+    await using other = await LocalCluster.of(['a']);
+    await cluster.ok('up --detach');
+    await other.ok('up --detach');
+    // Each start of a single member is an election, and the leader with the highest term would count.
+    while ((await other.status()).term! <= (await cluster.status()).term! + 2) await other.ok('restart a');
+    await other.ok('stop');
+    await cluster.ok('kill a');
+    rmSync(join(cluster.dir, 'data', 'a'), { recursive: true });
+    renameSync(join(other.dir, 'data', 'a'), join(cluster.dir, 'data', 'a'));
+
+    const obstacle = 'a listens, but does not serve: it has the data of another cluster';
+    expect(await cluster.ok('restart a')).toContain(obstacle);
+    expect(await cluster.ok('heal')).toContain(obstacle);
+    expect(['b', 'c']).toContain((await cluster.status()).leader);
+
+    await cluster.ok('remove a');
+    await cluster.ok('add a');
+    expect(await cluster.ok('heal')).toBe('all faults have ended\n');
   });
 
   test('status and stop find a cluster whose file is broken or gone, but not the cluster of another file', async () => {

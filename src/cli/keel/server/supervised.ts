@@ -61,6 +61,7 @@ function reportOf({ member }: RunningMember): MemberReport {
   const { leader, isLearner, raftTerm, raftIndex, raftAppliedIndex } = member.status();
   return {
     id: hex(member.memberId),
+    clusterId: hex(member.clusterId),
     leaderId: leader === 0n ? null : hex(leader),
     isLearner,
     term: raftTerm,
