@@ -54,8 +54,16 @@ test.each<[Kind, Kind]>([
   await put(cluster, 'm1');
 });
 
+test('a leader of etcd 3.5 catches a repaired member up, which then votes again', needs('etcd'), async () => {
+  await using cluster = await Cluster.start({ kinds: ['keel', 'etcd', 'etcd'] });
+  await putBack(cluster);
+  await until(() => cluster.member('m1').process.log().includes('votes again'), 'the vote returns');
+  await cluster.kill9('m2');
+  await put(cluster, 'm1');
+});
+
 test(
-  'under an etcd leader, a repaired member is not ready until the next leader, and then votes',
+  'under a leader of etcd 3.7, a repaired member is not ready until the next leader, and then votes',
   needs('etcd-3.7'),
   async () => {
     await using cluster = await Cluster.start({ kinds: ['keel', 'etcd-3.7', 'etcd-3.7'] });

@@ -66,6 +66,8 @@ export class Core {
   matched = 0;
   /** Commit index of this term's last heartbeat. The leader thereby claims that we have acknowledged its log up to that index. */
   claimed = 0;
+  /** We have rejected an append at or below `claimed` since the last heartbeat. */
+  hasRejectedClaim = false;
   /** A claim that has proved false, because the disk has lost acknowledged entries. It is 0 if this term has had none. */
   falseClaim = 0;
   /** This term's leader lacks an entry that we have committed. Only old copies of disks can have elected such a leader. */

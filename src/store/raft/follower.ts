@@ -18,10 +18,15 @@ export function handleAppend(r: Core, m: Message): void {
   }
   if (m.index === r.log.committed) r.leaderLacksCommitted = true;
   if (m.index <= r.claimed) {
-    // A leader never goes back below an acknowledgement, and an etcd would repeat this append at once after a rejection.
-    r.trace?.(`ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`);
     if (!r.leaderLacksCommitted) r.falseClaim = r.claimed;
-    return;
+    // After a rejection, etcd 3.5 goes back below an acknowledgement, and so catches us up. A newer etcd repeats the append at once.
+    if (!r.withheld || r.leaderLacksCommitted || r.hasRejectedClaim) {
+      r.trace?.(
+        `ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`,
+      );
+      return;
+    }
+    r.hasRejectedClaim = true;
   }
   // Reject with a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.
   const hint = r.log.findConflictByTerm(Math.min(m.index, r.log.lastIndex), m.logTerm);
@@ -60,6 +65,7 @@ function matchedIndex({ log, term, matched }: Core): number {
 export function handleHeartbeat(r: Core, m: Message): void {
   // The commit index only claims that we once had the leader's log up to there. Our disk may have gone back since.
   r.claimed = m.commit;
+  r.hasRejectedClaim = false;
   if (m.commit > r.log.lastIndex) r.falseClaim = m.commit;
   if (r.log.commitTo(Math.min(m.commit, matchedIndex(r)))) r.trace?.(`commits up to ${r.log.committed}`);
   const resp = r.message(MessageKind.HeartbeatResp, m.from);

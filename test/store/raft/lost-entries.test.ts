@@ -21,6 +21,15 @@ describe('a member whose disk lost entries', () => {
     expect(d.sent).toMatchObject([{ session: 1 }]);
   });
 
+  it('rejects an append at an entry that it had acknowledged, but only once for each heartbeat', () => {
+    const d = damaged();
+    for (let heartbeats = 0; heartbeats < 2; heartbeats++) {
+      d.step(K.Heartbeat, 2, { commit: 5 });
+      expect(d.step(K.App, 2, { index: 5, logTerm: 1 })).toEqual([expect.stringContaining('reject')]);
+      expect(d.step(K.App, 2, { index: 5, logTerm: 1 })).toEqual([]);
+    }
+  });
+
   it('names its session when it acknowledges entries or a snapshot', () => {
     const d = damaged();
     d.step(K.App, 2, { index: 2, logTerm: 1, entries: entries([1], 3) });
