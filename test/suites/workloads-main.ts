@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Program } from '../support/programs/binaries.js';
-import { findProgram, KEEL_PROGRAM, missingProgram } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram, RELEASES } from '../support/programs/binaries.js';
 import type { Comparison } from '../support/workloads/compare.js';
 import { compare, isOutcome } from '../support/workloads/compare.js';
 import { workloadOf } from '../support/workloads/draw.js';
@@ -17,7 +17,7 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
 
   --runs N         workloads to draw, default 100; each takes about ten seconds
   --seed N         seed of the first workload; the next has N + 1. Default: a new one
-  --beside SERVER  the other server: etcd-3.7 (the default), keel-0.3.0 to keel-0.9.0, or the directory of a built Keel
+  --beside SERVER  the other server: etcd-3.7 (the default), keel-0.3.0 or a later release, or the directory of a built Keel
   --keel SERVER    the Keel under test, named in the same way. Default: this one
   --no-costs       reports outcomes only
   --verbose        prints the CPU time and memory of every step
@@ -27,19 +27,10 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
 The exit code is 1 if there is an outcome. Costs are only reported. \`npm run tools -- NAME\` installs a server.
 `;
 
-const RELEASES: readonly string[] = [
-  'etcd-3.7',
-  'keel-0.3.0',
-  'keel-0.4.0',
-  'keel-0.5.0',
-  'keel-0.6.0',
-  'keel-0.7.0',
-  'keel-0.8.0',
-  'keel-0.9.0',
-] satisfies Program[];
+const SERVERS: readonly string[] = ['etcd-3.7', ...RELEASES.slice(RELEASES.indexOf('keel-0.3.0'))];
 
 function serverOf(name: string): Server {
-  if (RELEASES.includes(name)) {
+  if (SERVERS.includes(name)) {
     const program = findProgram(name as Program);
     if (program === undefined) throw new Error(missingProgram(name as Program));
     return name === 'etcd-3.7' ? { name } : { name, program };

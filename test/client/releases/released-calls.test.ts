@@ -8,22 +8,12 @@ import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { findProgram, RELEASES, REPO_ROOT } from '../../support/programs/binaries.js';
 import { Cluster } from '../../support/servers/cluster.js';
 import { TESTS_ALL } from '../../support/vitest/slow.js';
 import { needs } from '../../support/vitest/tiers.js';
 
-const NEWEST_FIRST = [
-  'keel-0.9.0',
-  'keel-0.8.0',
-  'keel-0.7.0',
-  'keel-0.6.0',
-  'keel-0.5.0',
-  'keel-0.4.0',
-  'keel-0.3.0',
-  'keel-0.2.0',
-  'keel-0.1.0',
-] as const;
+const NEWEST_FIRST = RELEASES.toReversed();
 
 interface Probe {
   readonly call: string;

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { freePorts } from '../network/ports.js';
-import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath } from '../programs/binaries.js';
+import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath, RELEASES } from '../programs/binaries.js';
 import type { Step } from './docs.js';
 import { printedAs } from './docs.js';
 
@@ -65,17 +65,7 @@ class Shell {
     shim('keelctl', `${known}\n${node('keelctl')} "$@"`);
     if (etcdctlBinary() !== undefined) shim('etcdctl', `${known}\nexec '${etcdctlBinary()}' "$@"`);
     if (findProgram('kubectl') !== undefined) shim('kubectl', `exec '${findProgram('kubectl')}' "$@"`);
-    for (const release of [
-      'keel-0.1.0',
-      'keel-0.2.0',
-      'keel-0.3.0',
-      'keel-0.4.0',
-      'keel-0.5.0',
-      'keel-0.6.0',
-      'keel-0.7.0',
-      'keel-0.8.0',
-      'keel-0.9.0',
-    ] as const) {
+    for (const release of RELEASES) {
       const program = findProgram(release);
       if (program === undefined) continue;
       shim(release, `exec '${process.execPath}' '${program}' "$@"`);

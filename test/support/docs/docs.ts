@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Program } from '../programs/binaries.js';
-import { REPO_ROOT } from '../programs/binaries.js';
+import { RELEASES, REPO_ROOT } from '../programs/binaries.js';
 
 /** A fenced block of a page. */
 export interface Block {
@@ -27,20 +27,7 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/runbook.md', []],
   ['docs/store/backup.md', []],
   ['docs/store/undo.md', []],
-  [
-    'docs/store/versions.md',
-    [
-      'keel-0.1.0',
-      'keel-0.2.0',
-      'keel-0.3.0',
-      'keel-0.4.0',
-      'keel-0.5.0',
-      'keel-0.6.0',
-      'keel-0.7.0',
-      'keel-0.8.0',
-      'keel-0.9.0',
-    ],
-  ],
+  ['docs/store/versions.md', RELEASES],
 ]);
 
 /** Pages whose commands need a clone, or run until Ctrl-C. test/docs/pasted.test.ts runs them. */

@@ -49,6 +49,7 @@ const PROGRAMS = {
   'keel-0.7.0': { tool: 'keel-0.7.0', names: [] },
   'keel-0.8.0': { tool: 'keel-0.8.0', names: [] },
   'keel-0.9.0': { tool: 'keel-0.9.0', names: [] },
+  'keel-0.10.0': { tool: 'keel-0.10.0', names: [] },
   'node-12': { tool: 'node-12', names: [] },
   'node-18': { tool: 'node-18', names: [] },
   'node-20.0': { tool: 'node-20.0', names: [] },
@@ -102,6 +103,9 @@ const PROGRAMS = {
 
 /** An outside program that tests use. */
 export type Program = keyof typeof PROGRAMS;
+
+/** The earlier releases of Keel, the oldest first. */
+export const RELEASES = (Object.keys(PROGRAMS) as Program[]).filter((name) => name.startsWith('keel-'));
 
 /**
  * Looks in the program's variable, in the cache of `npm run tools`, then on PATH. etcd's tools are first looked for beside
