@@ -7,7 +7,7 @@
  *   --strict   fails on a skipped test that .ci/expected-skips does not list
  *   --repeat-timeouts  runs a file once more, alone, if a test that needs an outside program has timed out, and says so
  *   --rewrite  scripted tests write their actual output into test/testdata (npm run test:rewrite); read the diff
- * The last line is `N passed, N failed, N skipped`.
+ * A process that outlives the tests is killed, and counts as a failure. The last line is `N passed, N failed, N skipped`.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,12 +15,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root, say } from './ensure.mjs';
+import { killLeftBehind, MARKED } from './left-behind.mjs';
 
 /** If more files than these time out, a busy moment of the machine does not explain it. */
 const REPEATED_FILES_MAX = 4;
 
 const args = process.argv.slice(2);
-const env = { ...process.env };
+const env = { ...process.env, ...MARKED };
 const isStrict = take('--strict');
 const repeatsTimeouts = take('--repeat-timeouts');
 if (take('--all')) env.KEEL_TEST_ALL = '1';
@@ -57,7 +58,8 @@ try {
   say('running the tests (vitest) ...');
   const first = await runVitest(args);
   const { status, summary } = repeatsTimeouts ? await repeatTimeouts(first) : first;
-  const isGood = summary !== undefined && report(summary);
+  const leftBehind = await killLeftBehind();
+  const isGood = summary !== undefined && report(summary, leftBehind);
   process.exitCode = status !== 0 ? status : isGood ? 0 : 1;
 } finally {
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
@@ -100,10 +102,13 @@ async function repeatTimeouts(run) {
 }
 
 /** Prints each skipped test, each failed one, and the counts. @returns whether the run is good */
-function report({ errors, files }) {
+function report({ errors, files }, leftBehind) {
   const passed = files.reduce((sum, file) => sum + file.passed, 0);
   const skipped = files.flatMap((file) => file.skipped);
-  const failures = files.flatMap((file) => file.failed);
+  const failures = [
+    ...files.flatMap((file) => file.failed),
+    ...leftBehind.map((command) => ({ line: `a test has left this process behind: ${command}` })),
+  ];
   const failed = errors + failures.length;
   const listed = isStrict ? readFileSync(join(root, '.ci', 'expected-skips'), 'utf8').split('\n') : [];
   const expected = listed.filter((line) => line !== '' && !line.startsWith('#'));

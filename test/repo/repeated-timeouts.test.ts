@@ -1,10 +1,12 @@
 // @module-tag extended
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { testFolder } from '../deploy/registry.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
+import { isRunning } from '../support/programs/is-running.js';
+import { needsSystem } from '../support/vitest/systems.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const OUTSIDE = JSON.stringify({ meta: needs('bash').meta });
@@ -63,4 +65,19 @@ test('CI fails at a wrong result, even if its report quotes a timeout', () => {
     status: 1,
     lines: ['failed: bad.test.mjs > bad: a write was lost', '1 passed, 1 failed, 0 skipped'],
   });
+});
+
+test('a run fails if a test leaves a process behind, and kills that process', needsSystem('linux'), () => {
+  const file = join(testFolder(), 'pid');
+  const source = `import { spawn } from 'node:child_process';
+    test('leaks', () => {
+      const child = spawn('sleep', ['600'], { detached: true, stdio: 'ignore' });
+      child.unref();
+      writeFileSync(${JSON.stringify(file)}, String(child.pid));
+    });`;
+  expect(runWith(source, [])).toEqual({
+    status: 1,
+    lines: ['failed: a test has left this process behind: sleep 600', '2 passed, 1 failed, 0 skipped'],
+  });
+  expect(isRunning(Number(readFileSync(file, 'utf8')))).toBe(false);
 });

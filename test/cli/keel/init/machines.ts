@@ -2,7 +2,8 @@
  * Machines for the commands that `keel init` prints: each is a folder and a loopback address. The members, keelctl, keelutl and
  * install.sh are real. Small scripts stand in for ssh, scp, systemctl and the tools that need root.
  */
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   existsSync,
   mkdirSync,
@@ -15,10 +16,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { KEEL_PROGRAM } from '../../../support/programs/binaries.js';
 import { until } from '../../../support/time/until.js';
 
 const COMMANDS_MS = 280_000;
+
+/** By these variables, scripts/left-behind.mjs finds the processes of an interrupted run. */
+const RUN_MARKS = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith('TEST_RUN_')));
 
 const ON_OPERATOR: Readonly<Record<string, string>> = {
   // It moves the absolute paths in the copied files into the machine's folder.
@@ -29,7 +34,7 @@ const ON_OPERATOR: Readonly<Record<string, string>> = {
       sed -e "s#/etc/#$machine&#g; s#/var/lib/#$machine&#g; s#/usr/local/bin/#$WORLD/bin/#g" $file >moved; mv moved $file
     done`,
   ssh: `machine=$WORLD/machines/\${1#root@}; shift; cd "$machine/root"
-    exec env -i MACHINE="$machine" PATH="$WORLD/sbin:$PATH" sh -c "$*"`,
+    exec env -i $(env | grep ^TEST_RUN_) MACHINE="$machine" PATH="$WORLD/sbin:$PATH" sh -c "$*"`,
 };
 
 const ON_MACHINE: Readonly<Record<string, string>> = {
@@ -67,8 +72,18 @@ export function withMachinePaths(commands: string): string {
   return commands.replace('file: /etc/', 'file: etc/').replace(/\/(etc|var\/lib)\//g, '..$&');
 }
 
+function killGroup(leader: number): void {
+  try {
+    process.kill(-leader, 'SIGKILL');
+  } catch {
+    // All processes of the group have exited.
+  }
+}
+
 export class Machines {
   readonly dir = mkdtempSync(join(tmpdir(), 'keel-init-'));
+  /** The operator's shells that are still running. Each leads a process group, which also has its shells on the machines. */
+  readonly #shells = new Set<number>();
 
   constructor({ startsMembers = true } = {}) {
     const node = (name: string) => `exec '${process.execPath}' '${join(dirname(KEEL_PROGRAM), `${name}.js`)}' "$@"`;
@@ -101,16 +116,19 @@ export class Machines {
   }
 
   /** Runs commands in the operator's shell, and stops at the first that fails. @returns what they have printed */
-  run(commands: readonly string[]): Promise<string> {
-    const env = { WORLD: this.dir, ETCDCTL_DIAL_TIMEOUT: '30s', PATH: `${join(this.dir, 'bin')}:${process.env.PATH}` };
+  async run(commands: readonly string[]): Promise<string> {
+    const PATH = `${join(this.dir, 'bin')}:${process.env.PATH}`;
+    const env = { ...RUN_MARKS, WORLD: this.dir, ETCDCTL_DIAL_TIMEOUT: '30s', PATH };
     // `set -e` does not see a failure before `&&`.
     const script = commands.map((command) => `{ ${command}\n} || exit`).join('\n');
-    return new Promise((resolve, reject) => {
-      execFile('sh', ['-c', script], { cwd: this.dir, env, timeout: COMMANDS_MS }, (err, stdout, stderr) => {
-        if (err === null) resolve(stdout);
-        else reject(new Error(`${stderr.slice(-3000)}\nafter these commands:\n${commands.join('\n')}`));
-      });
-    });
+    const shell = spawn('sh', ['-c', script], { cwd: this.dir, env, detached: true });
+    this.#shells.add(shell.pid!);
+    const timer = setTimeout(() => killGroup(shell.pid!), COMMANDS_MS);
+    const [stdout, stderr, [status]] = await Promise.all([text(shell.stdout), text(shell.stderr), once(shell, 'exit')]);
+    clearTimeout(timer);
+    this.#shells.delete(shell.pid!);
+    if (status !== 0) throw new Error(`${stderr.slice(-3000)}\nafter these commands:\n${commands.join('\n')}`);
+    return stdout;
   }
 
   /** The path of a machine's file. `log` and `pid` are those of its member. */
@@ -121,12 +139,13 @@ export class Machines {
   close(): void {
     for (const entry of readdirSync(join(this.dir, 'machines'), { withFileTypes: true }))
       if (entry.isDirectory()) this.signal(entry.name, 'SIGKILL');
+    for (const shell of this.#shells) killGroup(shell);
     rmSync(this.dir, { recursive: true, force: true, maxRetries: 5 });
   }
 
   #write(folder: string, scripts: Readonly<Record<string, string>>): void {
     mkdirSync(join(this.dir, folder), { recursive: true });
-    for (const [name, text] of Object.entries(scripts))
-      writeFileSync(join(this.dir, folder, name), `#!/bin/sh\nset -e\n${text}\n`, { mode: 0o755 });
+    for (const [name, script] of Object.entries(scripts))
+      writeFileSync(join(this.dir, folder, name), `#!/bin/sh\nset -e\n${script}\n`, { mode: 0o755 });
   }
 }
