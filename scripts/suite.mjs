@@ -1,5 +1,5 @@
 /** `npm run suite` lists the suites. `npm run suite -- NAME ARGS` builds what is missing, and runs test/suites/NAME-main.ts. */
-import { appendFileSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { ensureInstalled, ensureSuitesBuilt, root } from './ensure.mjs';
@@ -23,9 +23,6 @@ function list() {
 async function run(name, args) {
   await ensureInstalled();
   await ensureSuitesBuilt();
-  // .ci/run ends by naming the suites that are not in this file.
-  const started = process.env.KEEL_SUITES_STARTED;
-  if (started && !args.includes('--help')) appendFileSync(started, `${name}\n`);
   const main = join(root, 'dist-suites', 'test', 'suites', `${name}-main.js`);
   process.argv = [process.argv[0], main, ...args];
   await import(pathToFileURL(main).href);

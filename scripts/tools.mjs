@@ -1,7 +1,7 @@
 /**
  * `npm run tools [-- NAME...]`: installs the real programs that tests compare Keel with. Each goes into NAME/bin of the
  * cache, which is .tools/ or the folder in KEEL_TOOLS. A tool that is there at its pinned version is left alone.
- * Optional tools, which CI does not need, are installed only by name.
+ * Optional tools, which few tests need, are installed only by name.
  *   --system  also installs the missing SYSTEM_PACKAGES with apt-get, outside the cache; needs root
  */
 import { execFile } from 'node:child_process';
@@ -23,7 +23,7 @@ const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 
 /** The release whose API Keel serves. */
 const KUBERNETES = JSON.parse(readFileSync(join(root, 'scripts', 'generate', 'kubernetes.json'), 'utf8'));
-const CONTROL_PLANE = ['kube-apiserver', 'kubectl', 'kube-controller-manager', 'kube-scheduler'];
+const CONTROL_PLANE = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const NODE_PROGRAMS = ['kubeadm', 'kubelet', 'kube-proxy'];
 
 const TOOLS = {
@@ -31,6 +31,7 @@ const TOOLS = {
   'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
   'etcd-3.6': { version: '3.6.18', install: buildEtcd },
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
+  kubectl: { version: KUBERNETES.version, install: buildKubectl },
   kubernetes: { version: KUBERNETES.version, install: buildControlPlane },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   'kubernetes-models': {
@@ -104,7 +105,7 @@ const system = args.includes('--system') ? attempt('system packages', installSys
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
 const wanted = named.length > 0 ? named : usual;
 // Go's builds, the builds of Keel's releases and the downloads run side by side, so that no core waits for the network.
-const goBuilds = [buildEtcd, buildControlPlane, buildNodePrograms, buildBenchmark];
+const goBuilds = [buildEtcd, buildKubectl, buildControlPlane, buildNodePrograms, buildBenchmark];
 const ofGo = wanted.filter((name) => goBuilds.includes(TOOLS[name].install));
 const releases = wanted.filter((name) => TOOLS[name].install === buildRelease);
 const downloads = wanted.filter((name) => !ofGo.includes(name) && !releases.includes(name));
@@ -319,6 +320,10 @@ function buildEtcd(dir, version) {
 
 function buildBenchmark(dir, version) {
   return buildWithGo(dir, version, ['go.etcd.io/etcd/v3'], { benchmark: 'go.etcd.io/etcd/v3/tools/benchmark' });
+}
+
+function buildKubectl(dir, version) {
+  return buildKubernetes(dir, version, ['kubectl']);
 }
 
 function buildControlPlane(dir, version) {

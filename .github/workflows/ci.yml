@@ -14,10 +14,15 @@ permissions:
 
 jobs:
   linux:
-    name: .ci/run
+    # A change runs the gate. The nightly run adds parts of the release check.
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name) && '["gate"]' || '["gate", "store", "e2e", "sim", "client", "cli", "cluster", "kube", "deploy", "ui", "docs", "nodes", "faults", "mutants", "fuzz", "memory", "kube-faults"]') }}
+    name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    # The script installs Debian's packages, and the tests make network namespaces.
+    timeout-minutes: ${{ matrix.part == 'gate' && 45 || 240 }}
+    # The parts install Debian's packages, and the tests make network namespaces.
     container:
       image: node:24-bookworm
       options: --privileged --init
@@ -34,12 +39,24 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: apt-get update && apt-get install --yes --no-install-recommends iproute2 maven default-jdk-headless
       - uses: actions/cache@v4
         with:
           path: ~/.cache/keel/tools
-          key: tools-${{ hashFiles('scripts/tools.mjs', 'scripts/generate/kubernetes.json') }}
+          key: tools-${{ matrix.part }}-${{ hashFiles('scripts/tools.mjs', 'scripts/generate/kubernetes.json') }}
           restore-keys: tools-
-      - run: bash .ci/run
+      - if: matrix.part == 'gate'
+        run: bash .ci/run
+      - if: matrix.part != 'gate'
+        run: npm run check:release -- ${{ matrix.part }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: findings-${{ matrix.part }}
+          path: |
+            fuzz-findings/
+            sim-ledger.jsonl
+          if-no-files-found: ignore
 
   systems:
     strategy:
@@ -56,39 +73,17 @@ jobs:
       - run: npm run test:package
       - run: npm test
 
-  nightly:
+  mutation:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    strategy:
-      fail-fast: false
-      matrix:
-        script:
-          - sim -- --seeds 2000
-          - sim:mutants
-          - test:faults -- --seconds 1800
-          - suite -- kube-faults --runs 1000
-          - suite -- memory-mixes
-          - mutate -- src/store/raft src/store/storage/wal src/store/storage/backend src/store/mvcc --sample 200
-          - mutate -- src/store/server src/client/concurrency --sample 100
-          - suite -- fuzz --minutes 2
-          - test:package -- --git
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - name: Allow the network namespaces in which whole servers are fuzzed
-        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: npm run ${{ matrix.script }}
-      - if: failure()
-        uses: actions/upload-artifact@v4
-        with:
-          name: findings-${{ strategy.job-index }}
-          path: |
-            fuzz-findings/
-            sim-ledger.jsonl
-          if-no-files-found: ignore
+      - run: npm run mutate -- src/store/raft src/store/storage/wal src/store/storage/backend src/store/mvcc --sample 200
+      - run: npm run mutate -- src/store/server src/client/concurrency --sample 100
 
   guest:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

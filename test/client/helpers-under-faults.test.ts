@@ -100,7 +100,7 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
 const timeout = 600_000;
 const etcd = { ...needs('etcd-3.7'), timeout };
 
-// The same programs run below with a user, so CI saves this minute.
+// The same programs run below with a user, so test:extended saves this minute.
 if (TESTS_ALL) {
   test('the helpers keep their promises against etcd 3.7', etcd, () =>
     keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, false),

@@ -34,13 +34,13 @@ async function fill(lone: Cluster, count: number): Promise<void> {
   }
 }
 
-// CI imports a killed member of each release in import.test.ts.
+// The gate imports a killed member of each release in import.test.ts.
 describe.each(TESTS_ALL ? ETCD_RELEASES : (['etcd', 'etcd-3.7'] as const))('the import of %s', (release) => {
   const options = { ...skipFor(missingProgram(release)), timeout: 600_000 };
   beforeAll(() => void vi.stubEnv('KEEL_TEST_ETCD_BIN', findProgram(release)));
   afterAll(() => void vi.unstubAllEnvs());
 
-  // In CI, import.test.ts does this with fewer writes.
+  // In test:extended, import.test.ts does this with fewer writes.
   if (TESTS_ALL)
     test('turns three members with TLS and users into Keel under load', options, () => importUnderLoad(300));
 
@@ -164,7 +164,7 @@ describe('the import', { ...skipFor(missingProgram('etcd')), timeout: 900_000 },
     await expectAsEtcd(lone, 0);
   });
 
-  // The rest is too slow for CI, where test/store/server/start/import/crash.test.ts interrupts the import.
+  // The rest is too slow for test:extended, where test/store/server/start/import/crash.test.ts interrupts the import.
   if (!TESTS_ALL) return;
 
   test('ends with the same hash if its process is killed at any step', async () => {

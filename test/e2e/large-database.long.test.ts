@@ -5,11 +5,12 @@ import { KeelClient } from '../../src/client/index.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { needsSystem } from '../support/vitest/systems.js';
 
-const KEYS = 40_000;
+const GIGABYTES = Number(process.env.KEEL_TEST_GIGABYTES ?? 1);
+const KEYS = 40_000 * GIGABYTES;
 const VALUE_BYTES = 25_000;
 const WRITERS = 50;
-/** Memory bound for a member that holds a gigabyte: the bounded caches, the index and Node itself. */
-const MEMORY_MAX = 500 << 20;
+/** The bounded caches and Node itself take at most 500 MiB, and the index takes about 200 bytes for each key. */
+const MEMORY_MAX = (500 << 20) + 200 * KEYS;
 
 /** Memory that is not a copy of a file, which the system can take back. */
 function anonymousBytes(pid: number | undefined): number {
@@ -23,12 +24,13 @@ function valueFor(noise: Buffer, key: number): Buffer {
   return value;
 }
 
-it('a database of a gigabyte takes no more memory than its index and the caches', {
+it(`a database of ${GIGABYTES} GB takes no more memory than its index and the caches`, {
   ...needsSystem('linux'),
-  timeout: 300_000,
+  timeout: 300_000 * GIGABYTES,
 }, async () => {
   const noise = randomBytes(KEYS + VALUE_BYTES);
-  await withCluster({ kind: 'keel', size: 1 }, async (cluster) => {
+  const flags = [`--quota-backend-bytes=${GIGABYTES * 2e9}`];
+  await withCluster({ kind: 'keel', size: 1, flags }, async (cluster) => {
     const [member] = cluster.members;
     if (member === undefined) throw new Error('no member');
     const client = new KeelClient({ endpoints: cluster.endpoints });
@@ -64,7 +66,7 @@ it('a database of a gigabyte takes no more memory than its index and the caches'
       await readSome(10_000);
       expect((await client.get('k', { prefix: true, countOnly: true })).count).toBe(KEYS);
       expect(wrong).toEqual([]);
-      console.log(`a gigabyte in ${Math.round(highest.bytes / 2 ** 20)} MiB of memory`);
+      console.log(`${GIGABYTES} GB in ${Math.round(highest.bytes / 2 ** 20)} MiB of memory`);
       expect(highest.bytes).toBeLessThan(MEMORY_MAX);
     } finally {
       await client.close();

@@ -1,4 +1,4 @@
-/** Short runs of the suites that measure members under load. Their verdicts need an idle machine, so CI does not run them. */
+/** Short runs of the suites that measure members under load. Their verdicts need an idle machine, so only test:all runs them. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { toldOfLimit } from '../support/memory/limit-files.js';

@@ -1,14 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findProgram } from '../support/programs/binaries.js';
+import { missingProgram } from '../support/programs/binaries.js';
 import { skipFor } from '../support/vitest/tiers.js';
+import { CACHE } from './support/conformance/programs.js';
 import { runConformance } from './support/conformance/run.js';
 
-const program = process.env.KEEL_TEST_E2E_BIN;
-const isReady = program !== undefined && findProgram('kubectl') !== undefined;
-const ifReady = skipFor(!isReady && 'set KEEL_TEST_E2E_BIN to their program, and put kubectl on PATH');
+const program = process.env.KEEL_TEST_E2E_BIN ?? join(CACHE, 'e2e.test');
+const ifReady = skipFor(
+  existsSync(program) ? missingProgram('kubectl') : 'npm run suite -- conformance builds the tests',
+);
 
 /** Quick ones of each area; `npm run suite -- conformance` runs all. */
 const CHOICE = [
@@ -28,7 +30,7 @@ const CHOICE = [
 
 test("a selection of Kubernetes' conformance tests passes", { ...ifReady, timeout: 600_000 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-conformance-'));
-  const outcomes = await runConformance({ program: program!, dir, focus: CHOICE.join('|') });
+  const outcomes = await runConformance({ program, dir, focus: CHOICE.join('|') });
   expect(outcomes.filter(({ failure }) => failure !== undefined)).toEqual([]);
   expect(outcomes.length).toBeGreaterThanOrEqual(CHOICE.length);
   rmSync(dir, { recursive: true, force: true });

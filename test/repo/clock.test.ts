@@ -4,7 +4,7 @@ import { hasModuleTag } from '../support/vitest/file-tiers.js';
 import { clockOffences } from './clock.js';
 import { filesUnder, root } from './house.js';
 
-/** Suites, and the long tests that CI does not run with their helpers, may measure speed. */
+/** Suites, and the long tests that only `test:all` runs with their helpers, may measure speed. */
 function mayMeasure(path: string): boolean {
   if (path.endsWith('.long.test.ts')) return !hasModuleTag(join(root, path));
   return path.startsWith('test/suites/') || /^test\/e2e\/attacks\/(hogs|neighbours)-suite/.test(path);

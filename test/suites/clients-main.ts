@@ -68,7 +68,7 @@ async function main(): Promise<number> {
     say(`${program.name}: ${program.library} is being installed, unless it is there`);
     const reason = await install(program, values.cache);
     if (reason === undefined) return true;
-    skipped.push(`SKIPPED ${program.name} ${program.library}: ${reason}`);
+    skipped.push(`skipped: ${program.name} ${program.library}: ${reason}`);
     say(skipped.at(-1)!);
     return false;
   };

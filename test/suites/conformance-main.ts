@@ -1,15 +1,14 @@
 /** `npm run suite -- conformance`: Kubernetes' own conformance tests on `keel kube`, see test/suites/README.md. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildPrograms, RELEASE } from '../kube/support/conformance/programs.js';
+import { buildPrograms, CACHE } from '../kube/support/conformance/programs.js';
 import { runConformance } from '../kube/support/conformance/run.js';
 import { findProgram, missing } from '../support/programs/binaries.js';
 
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
-const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);
 
 const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--unmarked] [--programs DIR] [--dir DIR] [TESTS...]
 

@@ -58,7 +58,7 @@ async function runTarget(target: FuzzTarget, { seconds, seed, guided, replay }: 
   const { name, loopbackOnly } = target;
   const reason = loopbackOnly ? noNamespace() : undefined;
   if (reason !== undefined) {
-    console.log(`${name.padEnd(20)}skipped: ${reason}`);
+    console.log(`skipped: ${name}: ${reason}`);
     return 0;
   }
   const began = performance.now();

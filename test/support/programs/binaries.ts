@@ -65,7 +65,7 @@ const PROGRAMS = {
   'croner-oldest': { tool: 'croner-oldest', names: [] },
   jest: { tool: 'jest', names: [] },
   benchmark: { tool: 'benchmark', names: [] },
-  kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
+  kubectl: { tool: 'kubectl', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },
   'kube-controller-manager': { tool: 'kubernetes' },
   'kube-scheduler': { tool: 'kubernetes' },

@@ -18,7 +18,7 @@ const { electionMs, requestTimeoutMs, compactionIntervalMs } = TESTS_ALL
   ? { electionMs: 500, requestTimeoutMs: 3000, compactionIntervalMs: 2000 }
   : { electionMs: 2000, requestTimeoutMs: 60_000, compactionIntervalMs: 300_000 };
 
-/** CI leaves out the runs on etcd, which only show that the test itself is right. */
+/** test:extended leaves out the runs on etcd, which only show that the test itself is right. */
 const describeKinds: typeof describeStores = TESTS_ALL
   ? describeStores
   : (name, body) => void describe(name, () => body('keel'));

@@ -1,6 +1,7 @@
 /** Builds the programs of Kubernetes' conformance tests with Go, from the modules of one release. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
 
@@ -8,6 +9,9 @@ import { onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
 export const RELEASE: string = JSON.parse(
   readFileSync(join(REPO_ROOT, 'scripts', 'generate', 'kubernetes.json'), 'utf8'),
 ).version;
+
+/** The directory in which the programs are built, unless the user names another one. */
+export const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);
 
 /** Packages by the name of their program. The tests come first, as they take the longest. */
 const PROGRAMS = {

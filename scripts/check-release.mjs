@@ -1,0 +1,39 @@
+// @ts-check
+/** `npm run check:release [-- PART...]`: runs every test and suite, or the named parts. test/README.md describes the check. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, join, resolve } from 'node:path';
+import { ensureInstalled, fail, root, say } from './ensure.mjs';
+import { PARTS } from './release-check/parts.mjs';
+import { runParts } from './release-check/run.mjs';
+
+const CACHE = join(homedir(), '.cache', 'keel');
+
+const names = process.argv.slice(2);
+if (names.includes('--help') || names.includes('-h')) {
+  const width = Math.max(...PARTS.map(({ name }) => name.length));
+  console.log('usage: npm run check:release -- [PART...]\n');
+  for (const { name, about } of PARTS) console.log(`  ${name.padEnd(width)}  ${about}`);
+  process.exit(0);
+}
+const unknown = names.find((name) => !PARTS.some((part) => part.name === name));
+if (unknown !== undefined) {
+  say(`the release check has no part "${unknown}". To list the parts, run: npm run check:release -- --help`);
+  process.exit(2);
+}
+
+// The parts find their programs and their Node as the steps of .ci/run do.
+const ownTools = join(root, '.tools');
+const tools = resolve(process.env.KEEL_TOOLS || (existsSync(ownTools) ? ownTools : join(CACHE, 'tools')));
+process.env.KEEL_TOOLS = tools;
+await ensureInstalled();
+const nodes = spawnSync(process.execPath, [join(root, 'scripts', 'tools.mjs'), 'node-20', 'node-24'], {
+  stdio: 'inherit',
+});
+if (nodes.status !== 0) fail('the release check cannot start without Node 20 and Node 24');
+process.env.PATH = `${join(tools, 'node-24', 'bin')}${delimiter}${process.env.PATH}`;
+process.env.KEEL_SIM_NODE = join(tools, 'node-20', 'bin', 'node');
+
+const chosen = PARTS.filter(({ name }) => names.length === 0 || names.includes(name));
+process.exitCode = await runParts(chosen, { root, records: join(CACHE, 'release-check') });

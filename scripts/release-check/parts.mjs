@@ -1,0 +1,232 @@
+// @ts-check
+/**
+ * The parts of `npm run check:release`, in the order in which they run. test/repo/release-check.test.ts fails if a test file or a
+ * suite belongs to none of them.
+ */
+
+/** @typedef {import('./run.mjs').Part} Part */
+
+/** These arguments of `npm run tools` install the system's packages, and every tool that is not optional. */
+const USUAL = '--system';
+const KUBELETS = 'kubectl kubernetes kubernetes-node containers coredns';
+
+/** @param {string} nameAndArguments */
+const suite = (nameAndArguments) => `npm run suite -- ${nameAndArguments}`;
+/** @param {string[]} files */
+const testAll = (...files) => `npm run test:all -- ${files.join(' ')}`;
+
+/** Each area of the tests is two parts: `NAME` runs its extended tests with fixed seeds, and `all-NAME` its share of `test:all`. */
+const AREAS = {
+  store: ['test/base/', 'test/store/'],
+  e2e: ['test/e2e/'],
+  sim: ['test/sim/', 'test/faults/'],
+  client: ['test/client/', 'test/testing/'],
+  cli: ['test/cli/', 'test/bench/'],
+  cluster: ['test/cluster/'],
+  kube: ['test/kube/'],
+  deploy: ['test/deploy/'],
+  ui: ['test/ui/'],
+  docs: ['test/docs/', 'test/repo/', 'test/suites/', 'test/support/'],
+};
+
+/** These conformance tests need what a process node lacks. test/suites/README.md gives the reasons. */
+const BEYOND_A_PROCESS_NODE = [
+  'read only busybox container',
+  'should support sysctls',
+  'Pod InPlace Resize',
+  'Projected PodCertificate',
+  'ClusterTrustBundle',
+  'ImageVolume',
+];
+
+/** @type {Part[]} */
+const SUITES = [
+  {
+    name: 'nodes',
+    about: 'the package on Node 20 to 26, Bun, Deno, Jest and Yarn; the libraries on Node 20',
+    tools: 'kubectl node-20.0 node-22 node-26 bun deno jest yarn',
+    steps: [
+      'PATH="$KEEL_TOOLS/node-20/bin:$PATH" npm test -- --quick test/client/ test/kube/kit/ test/testing/',
+      'npm run test:package -- --nodes 20,20.0,22,24,26 --bun --deno --jest --yarn --tutorial',
+      'npm run test:package -- --git',
+      suite('system'),
+    ],
+  },
+  {
+    name: 'faults',
+    about: 'ten minutes of the fault search, and 500 new seeds of the simulator',
+    steps: ['npm run test:faults -- --seconds 600', 'npm run sim -- --seeds 500', suite('hand-overs')],
+  },
+  {
+    name: 'mutants',
+    about: 'the fault tests and keel/sim find their known bugs',
+    steps: ['npm run sim:mutants', suite('planted'), suite('user-programs')],
+  },
+  { name: 'kill', about: '100 cycles of kill -9', steps: [suite('kill')] },
+  {
+    name: 'mixed',
+    about: 'clusters of Keel and etcd 3.5, and of Keel and etcd 3.7',
+    tools: 'etcd-3.5 etcd-3.7',
+    steps: [suite('mixed'), `KEEL_TEST_ETCD_BIN="$KEEL_TOOLS/etcd-3.7/bin/etcd" ${suite('mixed')}`],
+  },
+  {
+    name: 'differential',
+    about: 'random requests and workloads beside etcd 3.7',
+    tools: 'etcd-3.7',
+    steps: [suite('differential'), suite('workloads --runs 50')],
+  },
+  {
+    name: 'etcd',
+    about: "etcd's own tests, with its robustness suite",
+    tools: 'etcd-3.7',
+    programs: ['go'],
+    steps: [suite('etcd')],
+  },
+  {
+    name: 'hosts',
+    about: 'faults of hosts and network links, beside etcd 3.7',
+    tools: 'etcd-3.7',
+    programs: ['go', 'cc', 'ip', 'tc', 'unshare', 'nsenter'],
+    steps: [suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd"')],
+  },
+  {
+    name: 'failover',
+    about: "etcd's Go client, with client failover and without it",
+    tools: 'etcd-3.7 nginx',
+    programs: ['go'],
+    steps: [suite('failover')],
+  },
+  {
+    name: 'clients',
+    about: 'the client libraries of other languages',
+    tools: 'etcd-3.5 kubernetes grpc-java',
+    programs: ['go', 'python3', 'java', 'mvn', 'cargo', 'ruby'],
+    steps: [
+      suite('clients'),
+      testAll('test/e2e/interop/client-limits.test.ts', 'test/e2e/interop/impatient-clients.test.ts'),
+    ],
+  },
+  {
+    name: 'patroni',
+    about: 'Patroni keeps two PostgreSQL servers',
+    programs: ['patroni'],
+    steps: [testAll('test/e2e/interop/patroni.long.test.ts')],
+  },
+  { name: 'fuzz', about: 'half a minute of generated inputs for each parser', steps: [suite('fuzz --minutes 0.5')] },
+  {
+    name: 'memory',
+    about: 'members stay within their memory budget',
+    steps: [suite('memory'), suite('memory-mixes --runs 100')],
+  },
+  { name: 'limits', about: 'keelctl top and keelctl limit, under load', steps: [suite('top'), suite('floods')] },
+  { name: 'soak', about: 'ten minutes of churn', steps: [suite('soak')] },
+  { name: 'quiet-soak', about: "90 minutes of a small Kubernetes cluster's traffic", steps: [suite('soak --quiet')] },
+  {
+    name: 'large-store',
+    about: 'a store of 20 GB, which needs 30 GB of disk',
+    steps: [`KEEL_TEST_GIGABYTES=20 ${testAll('test/e2e/large-database.long.test.ts')}`],
+  },
+  {
+    name: 'guest',
+    about: 'power cuts, memory limits, systemd, Docker and ARM64, on a real kernel',
+    programs: ['mmdebstrap', 'linux.uml', 'qemu-aarch64', 'buildah'],
+    steps: [testAll('test/e2e/systems/guest.long.test.ts'), suite('guest --only crash')],
+  },
+  {
+    name: 'musl',
+    about: 'members on the C library of Alpine Linux',
+    tools: 'node-musl',
+    steps: [testAll('test/e2e/systems/musl.long.test.ts')],
+  },
+  {
+    name: 'windows',
+    about: "Windows' node.exe under Wine",
+    programs: ['wine'],
+    steps: [suite('windows')],
+  },
+  {
+    name: 'kube-differential',
+    about: "requests, expressions and scenarios beside Kubernetes' own programs",
+    tools: 'etcd-3.5 kubernetes',
+    steps: [suite('kube-differential'), suite('cel'), suite('control-planes')],
+  },
+  {
+    name: 'kube-faults',
+    about: 'operators and control planes under faults',
+    steps: [suite('kube-faults'), suite('kube-chaos')],
+  },
+  {
+    name: 'conformance',
+    about: "Kubernetes' conformance tests",
+    tools: 'kubectl',
+    programs: ['go', 'dig', 'nslookup', 'nc'],
+    steps: [
+      suite(`conformance --skip '${BEYOND_A_PROCESS_NODE.join('|')}'`),
+      testAll('test/kube/conformance.long.test.ts'),
+    ],
+  },
+  {
+    name: 'kubelets',
+    about: 'real kubelets join keel kube',
+    tools: `${KUBELETS} kubernetes-1.34 keel-0.2.0 docker-registry`,
+    steps: [
+      testAll(
+        'test/kube/real-nodes.long.test.ts',
+        'test/kube/older-nodes.long.test.ts',
+        'test/kube/kubelet-record.long.test.ts',
+      ),
+    ],
+  },
+  {
+    name: 'chart',
+    about: 'the image, the manifests and the Helm chart on real kubelets',
+    tools: `${KUBELETS} helm seaweedfs docker-registry etcd-3.5 etcd-3.7 keel-0.6.0 keel-0.7.0`,
+    programs: ['buildah'],
+    steps: [
+      testAll(
+        'test/deploy/release.long.test.ts',
+        'test/deploy/statefulset.long.test.ts',
+        'test/deploy/chart/kubelets.long.test.ts',
+        'test/deploy/chart/sequences.long.test.ts',
+      ),
+    ],
+  },
+  {
+    name: 'headlamp',
+    about: 'the Headlamp dashboard on keel kube',
+    programs: ['headlamp-server', 'chromium'],
+    steps: [testAll('test/ui/headlamp.long.test.ts')],
+  },
+];
+
+/**
+ * The areas leave these files to the parts above, so that one missing program does not keep a whole area from passing.
+ * A step that begins with a variable runs another form of its file, which therefore stays in its area.
+ */
+const IN_SUITES = SUITES.flatMap(({ steps }) => steps.filter((step) => step.startsWith('npm run test:all')))
+  .flatMap((step) => step.split(' '))
+  .filter((word) => word.endsWith('.test.ts'));
+
+/** @param {string[]} directories @returns the arguments with which Vitest runs an area */
+function filesIn(directories) {
+  const others = IN_SUITES.filter((file) => directories.some((directory) => file.startsWith(directory)));
+  return [...directories, ...others.map((file) => `--exclude=${file}`)].join(' ');
+}
+
+/** @type {Part[]} */
+export const PARTS = [
+  { name: 'gate', about: '.ci/run', steps: ['npm run ci'] },
+  ...Object.entries(AREAS).map(([name, directories]) => ({
+    name,
+    about: `the extended tests in ${directories.join(', ')}`,
+    tools: USUAL,
+    steps: [`npm run test:extended -- --repeat-timeouts ${filesIn(directories)}`],
+  })),
+  ...Object.entries(AREAS).map(([name, directories]) => ({
+    name: `all-${name}`,
+    about: `every test in ${directories.join(', ')}, with larger inputs and new seeds`,
+    tools: USUAL,
+    steps: [testAll(filesIn(directories))],
+  })),
+  ...SUITES,
+];

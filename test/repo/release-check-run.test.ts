@@ -1,0 +1,151 @@
+/** The release check runs parts of a few shell commands here, in a repository of their own. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { pathToFileURL } from 'node:url';
+import { describe, expect, test } from 'vitest';
+import { testFolder } from '../deploy/registry.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
+import { until } from '../support/time/until.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { extended } from '../support/vitest/tiers.js';
+
+type Parts = Record<string, { steps: string[]; programs?: string[]; tools?: string }>;
+
+const RUN = pathToFileURL(join(REPO_ROOT, 'scripts', 'release-check', 'run.mjs'));
+
+/** Returns a part that notes its name in the file `ran`, beside the repository, and then runs a command. */
+const noted = (name: string, command = 'true') => ({ steps: [`echo ${name} >>../ran; ${command}`] });
+
+class Repository {
+  readonly outside = testFolder();
+  readonly root = join(this.outside, 'repository');
+
+  constructor() {
+    mkdirSync(this.root);
+    this.#git('init', '--quiet');
+    this.commit('one');
+  }
+
+  commit(content: string): void {
+    writeFileSync(join(this.root, 'file'), content);
+    this.#git('add', '--all');
+    this.#git('-c', 'user.name=test', '-c', 'user.email=test@example.com', 'commit', '--allow-empty', '-qm', content);
+  }
+
+  get ran(): string[] {
+    const file = join(this.outside, 'ran');
+    return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
+  }
+
+  start(parts: Parts) {
+    const list = Object.entries(parts).map(([name, part]) => ({ name, ...part }));
+    const args = JSON.stringify([list, { root: this.root, records: join(this.outside, 'records') }]);
+    const program = `import('${RUN}').then(async ({ runParts }) => { process.exitCode = await runParts(...${args}); })`;
+    const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const result = Promise.all([text(child.stdout), once(child, 'exit')]).then(([output, [status]]) => {
+      const rows = [...output.matchAll(/^(\S+) +(passed|failed|not run)(?: +\d+\.\d)? *(.*)$/gm)];
+      return { status, table: rows.map(([, ...cells]) => cells) };
+    });
+    return { child, result };
+  }
+
+  check(parts: Parts) {
+    return this.start(parts).result;
+  }
+
+  #git(...args: string[]): void {
+    execFileSync('git', args, { cwd: this.root });
+  }
+}
+
+describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
+  test('goes on after a failure, and repeats only the parts that have not passed', async () => {
+    const repository = new Repository();
+    const parts = { first: noted('first', 'echo it broke; exit 3'), second: noted('second') };
+    expect(await repository.check(parts)).toEqual({
+      status: 1,
+      table: [
+        ['first', 'failed', 'it broke (exit status 3)'],
+        ['second', 'passed', ''],
+      ],
+    });
+    expect((await repository.check(parts)).table[1]).toEqual(['second', 'passed', 'in an earlier run']);
+    expect(repository.ran).toEqual(['first', 'second', 'first']);
+  });
+
+  test.for(['SIGINT', 'SIGTERM'] as const)('prints its table after %s, and then resumes', async (signal) => {
+    const repository = new Repository();
+    const parts = { a: noted('a'), b: noted('b', '[ -e ../resumed ] || sleep 600'), c: noted('c') };
+    const { child, result } = repository.start(parts);
+    await until(() => repository.ran.includes('b'));
+    child.kill(signal);
+    expect(await result).toEqual({
+      status: 1,
+      table: [
+        ['a', 'passed', ''],
+        ['b', 'not run', 'the check was interrupted'],
+        ['c', 'not run', 'the check was interrupted'],
+      ],
+    });
+
+    writeFileSync(join(repository.outside, 'resumed'), '');
+    expect((await repository.check(parts)).status).toBe(0);
+    expect(repository.ran).toEqual(['a', 'b', 'b', 'c']);
+  });
+
+  test('remembers a pass for the same files, whatever their commit', async () => {
+    const repository = new Repository();
+    for (const content of ['one', 'two', 'one']) {
+      repository.commit(content);
+      await repository.check({ part: noted(content) });
+    }
+    expect(repository.ran).toEqual(['one', 'two']);
+  });
+
+  test.for(['file', 'untracked'])(
+    'neither reuses nor remembers a pass while %s differs from the commit',
+    async (file) => {
+      const repository = new Repository();
+      await repository.check({ a: noted('a') });
+      writeFileSync(join(repository.root, file), 'changed');
+      await repository.check({ a: noted('a'), b: noted('b') });
+      execFileSync('sh', ['-c', 'git checkout --quiet . && git clean -qf'], { cwd: repository.root });
+      await repository.check({ a: noted('a'), b: noted('b') });
+      expect(repository.ran).toEqual(['a', 'a', 'b', 'b']);
+    },
+  );
+
+  test('does not remember a part during which a file changed', async () => {
+    const repository = new Repository();
+    await repository.check({ part: noted('part', 'echo changed >file') });
+    repository.commit('one');
+    await repository.check({ part: noted('part') });
+    expect(repository.ran).toEqual(['part', 'part']);
+  });
+
+  test('counts no part as passed that lacks a program or a tool, or that has skipped a test', async () => {
+    const repository = new Repository();
+    const scripts = { tools: 'echo "keel: helm could not be installed: no conda"; exit 1; :' };
+    writeFileSync(join(repository.root, 'package.json'), JSON.stringify({ scripts }));
+    const { status, table } = await repository.check({
+      program: { ...noted('program'), programs: ['sh', 'no-such-program'] },
+      tool: { ...noted('tool'), tools: 'helm' },
+      skips: noted('skips', 'echo "skipped: a test: no IPv6"'),
+    });
+    expect(table).toEqual([
+      ['program', 'not run', 'it needs these programs on PATH: no-such-program'],
+      ['tool', 'not run', 'helm could not be installed: no conda'],
+      ['skips', 'not run', '1 skipped, first a test: no IPv6'],
+    ]);
+    expect(status).toBe(1);
+    expect(repository.ran).toEqual(['skips']);
+  });
+
+  test('kills a process that a part leaves behind, and fails that part', async () => {
+    const { table } = await new Repository().check({ part: { steps: ['setsid sleep 601 &'] } });
+    expect(table).toEqual([['part', 'failed', 'a process was left behind: sleep 601']]);
+  });
+});
