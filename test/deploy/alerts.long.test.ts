@@ -11,6 +11,7 @@ import { KeelClient, Op } from '../../src/client/index.js';
 import { freePorts } from '../support/network/ports.js';
 import { findProgram } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
+import { diverge } from '../support/servers/cluster/diverge.js';
 import type { ClusterOptions } from '../support/servers/cluster.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { needsSystem } from '../support/vitest/systems.js';
@@ -140,6 +141,21 @@ describe('beside a real Prometheus', { ...needsSystem('linux'), ...needs('promet
     expect(await fired()).not.toContain('KeelClusterDown');
     await cluster.kill9('m1');
     await fires('KeelClusterDown');
+  });
+
+  test('the alert of a diverged member fires', async () => {
+    const { cluster, fires } = await watched({ size: 3, flags: ['--on-disk-damage=stop'] });
+    await diverge(cluster, 'm1');
+    await fires('KeelMemberDiverged');
+  });
+
+  test('the alert of a withheld vote fires if a member has lost its log and finds no leader', async () => {
+    const { cluster, fires } = await watched({ size: 3 });
+    for (const name of cluster.names) await cluster.stop(name);
+    const { dataDir, process: member } = cluster.member('m1');
+    rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
+    member.start();
+    await fires('KeelVoteWithheld');
   });
 
   test('the alerts of a slow disk fire', needs('cc'), async () => {

@@ -1,11 +1,15 @@
 // @module-tag extended
 /** Real clients beside a member that has diverged and may not be rebuilt. */
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
 import { freePorts } from '../support/network/ports.js';
 import { findProgram } from '../support/programs/binaries.js';
 import { runProgram } from '../support/programs/run-program.js';
+import { runKeelutl } from '../support/programs/utl.js';
+import { diverge } from '../support/servers/cluster/diverge.js';
+import { Cluster } from '../support/servers/cluster.js';
 import { Members } from '../support/servers/members.js';
 import { until } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
@@ -65,4 +69,30 @@ test('a diverged member rejects all clients, which go on at the other members', 
     await client.put('other', 'value');
   }
   expect(await etcdctl(endpoints, 'alarm', 'list')).toMatchObject({ code: 0, out: '' });
+});
+
+test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', needs('etcdctl'), async () => {
+  await using cluster = await Cluster.start({ flags: ['--on-disk-damage=stop'] });
+  await diverge(cluster, 'm1');
+  for (const name of cluster.names) await cluster.kill9(name);
+  const { dataDir, endpoint, process: member } = cluster.member('m1');
+
+  const saved = await runKeelutl(['snapshot', 'save', join(cluster.dir, 'saved.db'), '--data-dir', dataDir]);
+  expect(saved).toMatchObject({ code: 0, err: expect.stringContaining('has diverged from the majority') });
+
+  member.spec.flags.push('--force-new-cluster');
+  member.start();
+  const etcdctl = (...args: string[]) =>
+    runProgram(findProgram('etcdctl') as string, {
+      args: [`--endpoints=${endpoint}`, '--command-timeout=60s', ...args],
+    });
+  await until(async () => (await etcdctl('get', 'k')).code === 0, 'the member serves');
+  expect((await etcdctl('alarm', 'list')).out).toContain('alarm:CORRUPT');
+  expect((await etcdctl('put', 'k', 'v')).err).toContain('corrupt cluster');
+  expect((await fetch(`http://${endpoint}/health`)).status).toBe(503);
+  expect(member.log()).toContain('keelctl alarm disarm');
+
+  await etcdctl('alarm', 'disarm');
+  expect(await etcdctl('put', 'k', 'v')).toMatchObject({ code: 0 });
+  expect((await fetch(`http://${endpoint}/health`)).status).toBe(200);
 });

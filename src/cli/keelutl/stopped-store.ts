@@ -3,12 +3,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RealEnv } from '../../base/env/real-env.js';
 import type { LockMode } from '../../base/util/interfaces/env.js';
-import { lockFile, storeFolder } from '../../store/embed/offline.js';
+import { lockFile, readNote, storeFolder } from '../../store/embed/offline.js';
 import type { StoredBackend } from '../../store/storage/backend/index.js';
 import { BackendError, OFFLINE_RULES, openBackend } from '../../store/storage/backend/index.js';
 import { done } from '../../tools/offline/env.js';
 import { Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Context } from '../common/context.js';
+import { log } from './log.js';
 
 export function isFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
@@ -43,6 +44,8 @@ export function storeFolderOf(dataDir: string): string {
 }
 
 const LOCK_RETRY_MS = 250;
+const DIVERGED =
+  'this member has diverged from the majority, so its keys may be wrong; use the data directory of another member if you can';
 
 /**
  * Runs `work` under the lock of the data directory, and waits for that until --timeout, which is for ever if it is 0. A member of an
@@ -50,11 +53,12 @@ const LOCK_RETRY_MS = 250;
  */
 export async function whileStopped<T>(
   { disk }: RealEnv,
-  { flags }: Context,
+  { flags, io }: Context,
   dataDir: string,
   mode: LockMode,
   work: () => Promise<T>,
 ): Promise<T> {
+  if (readNote(disk, dataDir, 'state.diverged') !== null) log(io, 'warn', DIVERGED, { 'data-dir': dataDir });
   for (const end = performance.now() + (flags.duration('timeout') || Infinity); ; await sleep(LOCK_RETRY_MS)) {
     // A lock file that root has made could keep the member's own user out.
     const unlock = disk.lock(lockFile(dataDir), existsSync(lockFile(dataDir)) ? mode : 'shared');

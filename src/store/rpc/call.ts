@@ -4,7 +4,7 @@ import type { Logger } from '../../base/util/interfaces/log.js';
 import type { CallContext, CallIdentity, Completion, MemberApi, ServerError } from '../server/index.js';
 import { ANONYMOUS, Phases } from '../server/index.js';
 import type { Status } from './errors.js';
-import { statusOf } from './errors.js';
+import { SERVER_STATUS, statusOf } from './errors.js';
 import type { CallCost, SpanObserver, StreamObserver } from './observers.js';
 
 /**
@@ -138,14 +138,20 @@ export abstract class UnaryCall implements CallContext {
 
   ok(value: unknown): void {
     this.result = value ?? null;
+    // The verdict came while this call was pending. A write may have been applied, so the status must not invite a repeat.
+    if (this.member.isDiverged) return this.#discard(value, SERVER_STATUS.ERR_STOPPED);
     // Encoding can fail, for example if the JSON exceeds V8's longest string. That must not throw into the apply that called this method.
     try {
       const response = (this.#encode as Encode<unknown>)(this.member, value, this);
       if (response !== null) this.reply(response);
     } catch (err) {
-      (value as { large?: { close(): void } } | undefined)?.large?.close();
-      this.refuse(this.env.failed(err as Error, this.remote));
+      this.#discard(value, this.env.failed(err as Error, this.remote));
     }
+  }
+
+  #discard(value: unknown, status: Status): void {
+    (value as { large?: { close(): void } } | undefined)?.large?.close();
+    this.refuse(status);
   }
 
   applied(value: unknown): void {

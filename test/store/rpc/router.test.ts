@@ -60,6 +60,17 @@ describe('a unary call', () => {
     expect(call.answers).toBe(1);
   });
 
+  test('that is pending when its member hears that it has diverged fails with an unknown outcome', () => {
+    const pending: (() => void)[] = [];
+    const member = fakeMember({
+      range: (_req, _ctx, done) => void pending.push(() => done.ok({ revision: 9, kvs: [], more: false, count: 0 })),
+    });
+    const call = callUnary(fakeRouter(member).router, KV.Range.path, new FakeUnary(rangeOf({})));
+    Object.assign(member, { isDiverged: true });
+    pending[0]!();
+    expect([call.response, call.status]).toEqual([null, { code: 14, message: 'etcdserver: server stopped' }]);
+  });
+
   test('with an undecodable request is refused before any other check', () => {
     const { router, fatal } = fakeRouter(reader({ isLearner: true, hasLeader: false }));
     const call = callUnary(router, KV.Put.path, new FakeUnary(Buffer.from('0a05ab', 'hex'), { hasleader: 'true' }));

@@ -67,7 +67,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     breaks: '--auto-defrag does not clear the alarm after a compaction',
     settings: focus([], { others: { maintainers: 1 }, valueBytesMax: 2000, keys: 4 }),
     needs: ({ config, mixedConfig }) => config.autoDefrag === true && config.quotaBackendBytes > 0 && !mixedConfig,
-    edits: [{ file: 'store/server/maintenance/background-jobs.js', from: 'this.#autoDefrag?.tick(now);', to: '' }],
+    edits: [{ file: 'store/server/maintenance/background-jobs.js', from: 'this.#autoDefrag?.tick(now)', to: 'now' }],
   },
   {
     name: 'server-lease-wall-clock',

@@ -13,6 +13,8 @@ export interface MembersResponse {
   readonly appliedIndex?: number;
   /** The URLs in `members` that the member's last --members-file did not name. Absent in responses of etcd and of older versions. */
   readonly unlistedUrls?: readonly string[];
+  /** The member withholds its vote, or is in quarantine. Absent in responses of etcd and of older versions. */
+  readonly needsRepair?: boolean;
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
   /** Absent unless the member has --members-file. */

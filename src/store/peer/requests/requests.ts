@@ -40,7 +40,7 @@ export interface PeerRequests {
   'hash-kv': { request: { revision: number }; response: { revision: number; compactRevision: number; hash: number } };
   'state-hashes': {
     request: Empty;
-    response: { format: number; points: readonly (readonly [index: number, hash: number])[] };
+    response: { format: number; points: readonly (readonly [index: number, hash: number])[]; isQuarantined?: boolean };
   };
   /** The leader tells a member that its state differs from that of the members in `sound`. */
   diverged: { request: { format: number; index: number; sound: readonly string[] }; response: Empty };

@@ -10,6 +10,7 @@ import { BACKUP_HEARTBEAT_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
+import { AlarmType } from '../state/alarms.js';
 import { isHistory } from './history.js';
 import type { BackupFile } from './layout/layout.js';
 import { Ownership } from './ownership.js';
@@ -21,6 +22,7 @@ import type { Decision } from './plan/decide.js';
 import { decide } from './plan/decide.js';
 import { Encryption } from './plan/encryption.js';
 import type { Facts, Waiting } from './plan/facts.js';
+import { SnapshotDoubt } from './snapshot-doubt.js';
 import { Clocks } from './write/clocks.js';
 import type { ReadBarrier } from './write/commit-floor.js';
 import { CommitFloor } from './write/commit-floor.js';
@@ -29,9 +31,9 @@ import { Tail } from './write/tail.js';
 import { BackupWriter } from './write/writer.js';
 
 export interface BackupParts
-  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
+  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms'> {
   readonly reads: ReadBarrier;
-  readonly quarantine: { readonly isActive: boolean };
+  readonly isQuarantined: () => boolean;
 }
 
 /** A member that is `stopping` only uploads its last entries. */
@@ -65,6 +67,7 @@ export class Backup {
   readonly #ownership: Ownership;
   readonly #encryption: Encryption;
   readonly #report: Report;
+  readonly #snapshotDoubt: SnapshotDoubt;
   readonly #fileBytes: number;
   readonly #heartbeatMs: number;
   #role: Role = 'standby';
@@ -107,6 +110,7 @@ export class Backup {
     this.#floor = new CommitFloor(env, raft, reads);
     this.#encryption = encryption;
     this.#report = report;
+    this.#snapshotDoubt = new SnapshotDoubt(env.disk, config.dataDir);
     const heard = (from: bigint, status: Status): void => this.#heard(from, status);
     this.#peers = new Peers({ ...parts, clocks, encryption, heard, status: () => this.#status() });
     const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
@@ -116,6 +120,7 @@ export class Backup {
       fileBytes: this.#fileBytes,
       encryption,
       report,
+      snapshotDoubt: this.#snapshotDoubt,
       onVerified: () => this.#markVerified(),
       onSnapshot: (file: BackupFile) => this.#snapshotWritten(file),
     };
@@ -145,6 +150,7 @@ export class Backup {
   tick(now: number): void {
     if (this.#role === 'stopping') return;
     this.#floor.tick(now, this.#parts.backend.appliedIndex);
+    if (this.#isHeld) return this.#hold();
     const isBehind = this.#decide().lagMs > 0;
     this.#chooseRole(now, { isBehind });
     this.#askPeers({ isBehind });
@@ -154,6 +160,37 @@ export class Backup {
     const decision = this.#decide(facts);
     this.#report.ticked(facts, decision, writer?.failure ?? failure);
     writer?.act(decision);
+  }
+
+  /** Whether this member's state may be wrong. Such a state must not reach the backup. */
+  get #isHeld(): boolean {
+    const { isQuarantined, alarms, raft } = this.#parts;
+    if (isQuarantined()) return true;
+    if (!alarms.corrupt) return false;
+    // A member without a history may have just got its state from the member that the alarm names.
+    return this.history === null || alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === raft.id);
+  }
+
+  #hold(): void {
+    this.#become('standby');
+    this.#ownership.stopSettling();
+    this.#ownership.writer?.maintenance.cancel();
+    // The records of the log have revisions, which come from the state.
+    if (this.#parts.isQuarantined()) this.#tail.keepAfter(this.#tail.last.index);
+    this.#failRequests(refusal('ERR_CORRUPT'));
+    this.#askPeers({ isBehind: false });
+  }
+
+  /** Called at the verdict that this member has diverged. A sound member then writes a new snapshot. */
+  doubtSnapshots(): void {
+    if (this.#role === 'stopping') return;
+    this.#hold();
+    this.#snapshotDoubt.raise(this.#parts.raft.commitIndex);
+    this.#peers.askAll(() => {});
+  }
+
+  leaveHistory(): void {
+    this.#ownership.leave();
   }
 
   #facts(): Facts {
@@ -190,9 +227,7 @@ export class Backup {
   }
 
   #chooseRole(now: number, { isBehind }: { isBehind: boolean }): void {
-    const { raft, backend, quarantine } = this.#parts;
-    // A state that differs from the majority's must not reach the backup.
-    if (quarantine.isActive) return this.#become('standby');
+    const { raft, backend } = this.#parts;
     // Only a current member may be primary. A member that is cut off or behind must not choose the history or delete old files.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
     if (this.#wasLeader && !raft.isLeader) this.#become('standby');
@@ -284,7 +319,7 @@ export class Backup {
     };
     const timer = timers.set(STOP_MS, end);
     this.#whileStopping = () => {
-      if (!writer?.flush(index)) end();
+      if (this.#isHeld || !writer?.flush(index)) end();
     };
     this.#whileStopping();
   }
@@ -301,7 +336,7 @@ export class Backup {
     return {
       history: claim.state === 'none' ? null : claim.history,
       url: this.#parts.config.backupUrl,
-      progress: this.#decide().isVerified ? (writer?.goodProgress ?? null) : null,
+      progress: this.#decide().isVerified && !this.#isHeld ? (writer?.goodProgress ?? null) : null,
       wall: this.#env.clock.wall(),
       doubt: claim.state !== 'doubted' ? 'none' : failure === null ? 'checking' : 'failing',
       ages: claim.state === 'none' ? [] : claim.ages.list(),
@@ -309,6 +344,7 @@ export class Backup {
       readAgeMs: claim.state === 'none' ? null : claim.readAccess.readAgeMs,
       keys: this.#encryption.ownKeys,
       newestFile: this.#encryption.newestFile,
+      snapshotDoubt: this.#snapshotDoubt.upTo,
     };
   }
 
@@ -319,6 +355,7 @@ export class Backup {
     const isOurLeader = from === raft.leader && url === config.backupUrl;
     if (isOurLeader && (newestFile === 'encrypted' || newestFile === 'clear')) this.#encryption.saw(newestFile);
     this.#encryption.heard(from, keysIn(status));
+    this.#snapshotDoubt.raise(status.snapshotDoubt);
     if (!isHistory(history)) return;
     this.#ownership.heard(history, doubt === 'none');
     const { claim, writer } = this.#ownership;

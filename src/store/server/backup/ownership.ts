@@ -147,6 +147,12 @@ export class Ownership {
     this.#cancel = null;
   }
 
+  leave(): void {
+    this.stopSettling();
+    this.writer?.close();
+    this.#claim = { state: 'none' };
+  }
+
   /** Begins a new history, and leaves the current history if the member has any. */
   beginHistory(): void {
     const { env, clusterId, askAll } = this.#parts;

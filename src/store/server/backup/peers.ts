@@ -23,6 +23,8 @@ export interface Status {
   /** The public keys of the member's own --backup-encrypt-to. */
   readonly keys?: readonly string[];
   readonly newestFile?: NewestFile;
+  /** A member that has diverged may have written the snapshots up to this index. */
+  readonly snapshotDoubt?: number;
 }
 
 export function keysIn({ keys, doubt }: Status): PeerKeys {

@@ -54,6 +54,7 @@ export const NOTES = [
   'log.damaged',
   'state.differs',
   'state.diverged',
+  'backup.doubt',
   'wal.path',
   'wal.replacing',
   'volume.id',

@@ -15,7 +15,7 @@ import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
 import { EarlyCompactor } from './early-compactor.js';
 import { serveHashKv } from './hashes.js';
-import type { Quarantine } from './quarantine.js';
+import type { Job, Quarantine } from './quarantine.js';
 import { QuotaWarning } from './quota-warning.js';
 
 export interface BackgroundJobsParts
@@ -30,7 +30,7 @@ export interface BackgroundJobsParts
   readonly wake: () => void;
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
-  readonly quarantine: Pick<Quarantine, 'diverged' | 'replaced'>;
+  readonly quarantine: Pick<Quarantine, 'isActive' | 'diverged' | 'replaced'>;
 }
 
 /** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
@@ -86,7 +86,7 @@ export class BackgroundJobs {
             fail: (err) => cb(err, null),
           }),
         whenCurrent: (cb) => reads.whenCurrent({ fail: cb }, () => cb(null)),
-        raiseCorrupt: (id) => this.#raiseCorrupt(id),
+        raiseCorrupt: (id) => this.raiseCorrupt(id),
       },
       {
         initial: config.initialCorruptCheck,
@@ -105,9 +105,12 @@ export class BackgroundJobs {
         get stateHash() {
           return backend.stateHash;
         },
+        get isQuarantined() {
+          return parts.quarantine.isActive;
+        },
         diverged: (index, sound) => parts.quarantine.diverged(index, sound),
         replaced: () => parts.quarantine.replaced(),
-        undecided: () => this.#raiseCorrupt(0n),
+        undecided: () => this.raiseCorrupt(0n),
       },
       { every, everyMs },
     );
@@ -127,13 +130,17 @@ export class BackgroundJobs {
       : null;
   }
 
-  tick(now: number): void {
-    this.#earlyCompactor?.tick(now);
-    this.#autoCompactor.tick(now);
-    this.#autoDefrag?.tick(now);
-    this.#quotaWarning.tick(now);
-    this.corruption.tick(now);
-    this.divergence.tick(now);
+  /** The parts to tick, in this order. */
+  get all(): Job[] {
+    return [
+      [{ tick: (now) => this.#earlyCompactor?.tick(now) }, 'waits'],
+      [this.#autoCompactor, 'waits'],
+      // Only the member itself can clear its own NOSPACE, which would otherwise block all writes during its quarantine.
+      [{ tick: (now) => this.#autoDefrag?.tick(now) }, 'runs as a follower'],
+      [this.#quotaWarning, 'runs'],
+      [this.corruption, 'waits'],
+      [this.divergence, 'waits'],
+    ];
   }
 
   turnEnded(now: number): void {
@@ -160,11 +167,11 @@ export class BackgroundJobs {
     this.#parts.proposer.propose(InternalKind.ALARM, AlarmRequest.encode(request as never), done);
   }
 
-  #raiseCorrupt(memberId: bigint): void {
+  /** @param cb gets whether the alarm is active */
+  raiseCorrupt(memberId: bigint, cb = (_isRaised: boolean): void => {}): void {
     const known = this.#parts.alarms.list(AlarmType.CORRUPT);
-    if (known.some((alarm) => alarm.memberId === memberId)) return;
-    this.#alarm({ action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT }, IGNORE);
+    if (known.some((alarm) => alarm.memberId === memberId)) return cb(true);
+    const request = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT };
+    this.#alarm(request, { ok: () => cb(true), fail: () => cb(false) });
   }
 }
-
-const IGNORE: Completion<unknown> = { ok: () => {}, fail: () => {} };

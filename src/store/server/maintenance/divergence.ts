@@ -15,6 +15,7 @@ export interface DivergenceView {
   readonly memberId: bigint;
   /** Hash after the entry being applied; -1 if unknown. */
   readonly stateHash: number;
+  readonly isQuarantined: boolean;
   /** Called when this member's state differs from the majority's. @param sound members of the majority */
   diverged(index: number, sound: readonly bigint[]): void;
   /** Called when no majority has the same state. */
@@ -61,42 +62,44 @@ export class Divergence {
     if (this.#off || now < this.#nextCheck || this.#asking || !raft.isLeader) return;
     this.#nextCheck = now + this.#everyMs;
     this.#asking = true;
-    this.#ask((trails) => {
+    this.#ask((trails, quarantined) => {
       this.#asking = false;
-      this.#judge(trails);
+      this.#judge(trails, quarantined);
     });
   }
 
   /** Calls back with whether a majority of the voters has this member's hash at `index` or later. */
   compare(index: number, cb: (agrees: boolean) => void): void {
-    this.#ask((trails) => {
+    this.#ask((trails, quarantined) => {
       const own = this.#trail.points().filter(([at]) => at >= index);
-      cb(isConfirmed(own, trails, this.#view.raft.confState.voters));
+      cb(isConfirmed(own, trails, this.#view.raft.confState.voters, quarantined));
     });
   }
 
-  /** Collects the points of all members that respond, and this member's. */
-  #ask(cb: (trails: Map<bigint, readonly HashPoint[]>) => void): void {
+  /** Collects the points of all members that respond, and this member's, and notes which of them are in quarantine. */
+  #ask(cb: (trails: Map<bigint, readonly HashPoint[]>, quarantined: readonly bigint[]) => void): void {
     const { raft, hub, memberId } = this.#view;
     const { voters, learners } = raft.confState;
     const others = [...voters, ...learners].filter((id) => id !== memberId);
     const trails = new Map<bigint, readonly HashPoint[]>();
+    const quarantined = this.#view.isQuarantined ? [memberId] : [];
     // Read our own points last: the others may have been ahead of us when they answered.
-    const finish = (): void => cb(trails.set(memberId, this.#trail.points()));
+    const finish = (): void => cb(trails.set(memberId, this.#trail.points()), quarantined);
     let left = others.length;
     if (left === 0) finish();
     for (const id of others) {
       hub.request(id, 'state-hashes', {}, this.#everyMs, (err, response) => {
         if (err === null && response?.format === FORMAT) trails.set(id, response.points);
+        if (response?.isQuarantined === true) quarantined.push(id);
         if (--left === 0) finish();
       });
     }
   }
 
-  #judge(trails: Map<bigint, readonly HashPoint[]>): void {
+  #judge(trails: Map<bigint, readonly HashPoint[]>, quarantined: readonly bigint[]): void {
     const { raft, log, memberId } = this.#view;
     const { voters } = raft.confState;
-    const verdict = judge(trails, voters);
+    const verdict = judge(trails, voters, quarantined);
     if (verdict === null || !raft.isLeader) return;
     const { index, diverged, undecided } = verdict;
     if (undecided) return this.#view.undecided(index);
@@ -114,7 +117,7 @@ export class Divergence {
   }
 
   onStateHashes(_request: object, reply: PeerResponder<ResponseOf<'state-hashes'>>): void {
-    reply(null, { format: FORMAT, points: this.#trail.points() });
+    reply(null, { format: FORMAT, points: this.#trail.points(), isQuarantined: this.#view.isQuarantined });
   }
 
   onDiverged({ format, index, sound }: RequestOf<'diverged'>, reply: PeerResponder<object>, from: bigint): void {

@@ -65,9 +65,14 @@ export interface Verdict {
 /**
  * Finds diverged members. The hash that a majority of the voters has at an index is right; any other is wrong.
  * @param trails points of the members that answered
+ * @param quarantined members whose hashes decide nothing, since they are known to have differed
  * @returns null if no difference was found
  */
-export function judge(trails: ReadonlyMap<bigint, readonly HashPoint[]>, voters: readonly bigint[]): Verdict | null {
+export function judge(
+  trails: ReadonlyMap<bigint, readonly HashPoint[]>,
+  voters: readonly bigint[],
+  quarantined: readonly bigint[] = [],
+): Verdict | null {
   const quorum = majority(voters.length);
   const byIndex = new Map<number, Map<bigint, number>>();
   for (const [id, points] of trails) {
@@ -84,25 +89,30 @@ export function judge(trails: ReadonlyMap<bigint, readonly HashPoint[]>, voters:
     const votes = new Map<number, number>();
     for (const voter of voters) {
       const hash = hashes.get(voter);
-      if (hash !== undefined) votes.set(hash, (votes.get(hash) ?? 0) + 1);
+      if (hash !== undefined && !quarantined.includes(voter)) votes.set(hash, (votes.get(hash) ?? 0) + 1);
     }
     for (const [hash, count] of votes) {
       if (count < quorum) continue;
       const diverged = [...hashes].filter(([, other]) => other !== hash).map(([id]) => id);
       return { index, diverged, undecided: false };
     }
-    if (voters.every((voter) => hashes.has(voter))) return { index, diverged: [], undecided: true };
+    if (votes.size > 1 && voters.every((voter) => hashes.has(voter))) return { index, diverged: [], undecided: true };
   }
   return null;
 }
 
-/** Whether a majority of the voters has the hash of one of the points `own`. */
+/**
+ * Whether a majority of the voters has the hash of one of the points `own`, and that majority includes a member that is not in quarantine.
+ * So a member never clears itself.
+ */
 export function isConfirmed(
   own: readonly HashPoint[],
   trails: ReadonlyMap<bigint, readonly HashPoint[]>,
   voters: readonly bigint[],
+  quarantined: readonly bigint[],
 ): boolean {
-  const has = (voter: bigint, [index, hash]: HashPoint): boolean =>
-    trails.get(voter)?.some((point) => point[0] === index && point[1] === hash) === true;
-  return own.some((point) => voters.filter((voter) => has(voter, point)).length >= majority(voters.length));
+  return own.some(([index, hash]) => {
+    const agreeing = voters.filter((id) => trails.get(id)?.some((point) => point[0] === index && point[1] === hash));
+    return agreeing.length >= majority(voters.length) && agreeing.some((id) => !quarantined.includes(id));
+  });
 }

@@ -4,51 +4,100 @@ import { bestEffort } from '../data-dir/damage.js';
 import { readNote, setNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
-import { divergedReason, mayRebuild, stopDiverged } from './divergence-repair.js';
+import type { Tickable } from '../replication/ticker.js';
+import { askOthers, divergedReason, mayRebuild, stopDiverged } from './divergence-repair.js';
 
 /** First interval between two comparisons with the peers, ms. It doubles up to the interval of the leader's comparisons. */
 const COMPARE_MS = 100;
+/** Interval at which a member that waits for its rebuild asks whether the other voters have a quorum, ms. */
+const ASK_MS = 2000;
 const LOG_EVERY_MS = 60_000;
-const WAY_OUT =
-  'restart it without --on-disk-damage=stop to rebuild its state, or replace it as "Members disagree" in the troubleshooting page says';
 
-export interface QuarantineParts extends Pick<MemberParts, 'env' | 'config' | 'raft' | 'hub' | 'backend'> {
+const WAYS_OUT = {
+  restart:
+    'restart it without --on-disk-damage=stop to rebuild its state, or replace it as "Members disagree" in the troubleshooting page says',
+  wait: 'it stops to be rebuilt once the other voters have a quorum without it, so start the members that are down',
+  replace: 'the other of two voters has no quorum without it, so remove this member and add it again',
+};
+
+/**
+ * A background job, with what it does while the member is in quarantine. A job `waits` if it acts on the applied state, and runs
+ * `as a follower` if it does so only while the member leads.
+ */
+export type Job = readonly [part: Tickable, inQuarantine: 'runs' | 'runs as a follower' | 'waits'];
+
+export interface QuarantineParts
+  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'membership'> {
   readonly log: Logger;
   readonly successors: Successors;
+  /** It is closed once the member stops. */
+  readonly proposer: { readonly open: boolean };
   /** Calls back with whether a majority of the voters has this member's hash at `index` or later. */
   readonly compare: (index: number, cb: (agrees: boolean) => void) => void;
   /** Proposes an entry that changes nothing. */
   readonly proposeFiller: () => void;
+  /** Raises CORRUPT for this member, and calls back with whether the alarm is applied. */
+  readonly raiseAlarm: (cb: (isRaised: boolean) => void) => void;
   /** Rejects all further requests, since the member is about to stop. */
   readonly refuseRequests: () => void;
   readonly onDiverged: () => void;
 }
 
 /**
- * Keeps a member that has diverged away from clients until its hash agrees with a majority's again, also across restarts and repairs. The
- * member goes on voting and acknowledging, so that it costs no quorum (DESIGN.md, "Quota, alarms and divergence").
+ * The gate for the applied state of a member that has diverged: while `isActive`, that state must not leave the member or decide anything.
+ * The member goes on voting and acknowledging, so that it costs no quorum (DESIGN.md, "The quarantine").
  */
 export class Quarantine {
   readonly #parts: QuarantineParts;
   /** `unverified`: the member has diverged before this start or before a snapshot, and its present state has not been compared yet. */
   #state: 'sound' | 'unverified' | 'diverged';
+  /** How the present state has differed from the majority's. It is empty if the state is sound, or was replaced since. */
+  #reason: string;
+  /** When to ask the other voters next. It is Infinity while they are being asked, and null unless this member wants a rebuild. */
+  #askAt: number | null = null;
   /** The members of the majority, as of the last verdict. */
   #sound: readonly bigint[] = [];
   /** Hashes before this index prove nothing, since they may precede the divergence. It is null until this process has published itself. */
   #compareFrom: number | null = null;
   #compareMs = COMPARE_MS;
-  #compareAt = 0;
+  #verifyAt = 0;
   #handOverAt = 0;
   #logAt = 0;
+  #snapshotLogAt = 0;
   #onSound: (() => void) | null = null;
 
   constructor(parts: QuarantineParts) {
     this.#parts = parts;
-    this.#state = readNote(parts.env.disk, parts.config.dataDir, 'state.diverged') === null ? 'sound' : 'unverified';
+    const { env, config } = parts;
+    const note = readNote(env.disk, config.dataDir, 'state.diverged');
+    this.#state = note === null ? 'sound' : 'unverified';
+    this.#reason = note ?? '';
+    // The start would have rebuilt this state if the other voters had had a quorum.
+    if (note && config.onDiskDamage !== 'stop') this.#askAt = env.clock.now() + ASK_MS;
   }
 
   get isActive(): boolean {
     return this.#state !== 'sound';
+  }
+
+  /** Returns the part to tick for a job. */
+  guard([part, inQuarantine]: Job): Tickable {
+    if (inQuarantine === 'runs') return part;
+    const mayRun = (): boolean => !this.isActive || (inQuarantine !== 'waits' && !this.#parts.raft.isLeader);
+    return { tick: (now) => mayRun() && part.tick(now) };
+  }
+
+  /** Called when this member leads, and a peer needs a snapshot. */
+  maySendSnapshot(): boolean {
+    const { env, log } = this.#parts;
+    if (this.isActive && env.clock.now() >= this.#snapshotLogAt) {
+      this.#snapshotLogAt = env.clock.now() + LOG_EVERY_MS;
+      log.error(
+        'a peer needs a snapshot, and this leader sends none, since its state has differed from the majority; ' +
+          'the peer waits until a sound member with an up-to-date log leads, so start such a member if it is down',
+      );
+    }
+    return !this.isActive;
   }
 
   /** Called when the entry that publishes this process is applied. Calls back once the member may serve. */
@@ -60,35 +109,39 @@ export class Quarantine {
 
   /** Called at each verdict that this member's state differs. @param sound members of the majority */
   diverged(index: number, sound: readonly bigint[]): void {
-    const { env, config, log, refuseRequests, onDiverged } = this.#parts;
+    const { env, config, onDiverged } = this.#parts;
     this.#sound = sound;
     if (this.#state === 'diverged') return;
+    const isNews = this.#reason === '';
     this.#state = 'diverged';
-    const reason = divergedReason(index, sound);
-    bestEffort(() => setNote(env.disk, config.dataDir, 'state.diverged', reason));
-    onDiverged();
-    if (!mayRebuild(env, config)) {
-      this.#logAt = 0;
-      return;
-    }
-    log.error('state differs from the majority; stopping, to be rebuilt at the next start', { 'applied-index': index });
-    this.#logAt = Number.POSITIVE_INFINITY;
-    this.#handOverAt = Number.POSITIVE_INFINITY;
-    refuseRequests();
-    stopDiverged(this.#parts, this.#successor(), reason);
+    if (isNews) onDiverged();
+    this.#note(divergedReason(index, sound));
+    if (mayRebuild(env, config)) this.#askAt ??= 0;
+    this.#logAt = this.#askAt === null ? 0 : env.clock.now() + ASK_MS;
   }
 
   /** Called when a snapshot has replaced this member's state. */
   replaced(): void {
-    if (this.#state === 'diverged') this.#state = 'unverified';
+    if (!this.isActive) return;
+    this.#state = 'unverified';
+    this.#askAt = null;
+    this.#note('');
+  }
+
+  #note(reason: string | null): void {
+    const { env, config } = this.#parts;
+    this.#reason = reason ?? '';
+    bestEffort(() => setNote(env.disk, config.dataDir, 'state.diverged', reason));
   }
 
   tick(now: number): void {
-    if (!this.isActive) return;
+    if (!this.isActive || !this.#parts.proposer.open) return;
     if (this.#parts.raft.isLeader && now >= this.#handOverAt) this.#handOver(now);
     if (now >= this.#logAt) this.#explain(now);
-    if (this.#state === 'unverified' && this.#compareFrom !== null && now >= this.#compareAt)
-      this.#compare(this.#compareFrom);
+    // Until it has published itself, the member may be replaying the log of other voters than today's.
+    if (this.#compareFrom === null) return;
+    if (this.#askAt !== null && now >= this.#askAt) this.#stopIfOthersHaveQuorum();
+    if (now >= this.#verifyAt) this.#verify(this.#compareFrom);
   }
 
   #handOver(now: number): void {
@@ -108,39 +161,77 @@ export class Quarantine {
   }
 
   #explain(now: number): void {
-    const { log } = this.#parts;
+    const { log, raft } = this.#parts;
     this.#logAt = now + LOG_EVERY_MS;
-    if (this.#state === 'unverified') {
-      log.warn('state has differed from the majority; serving no client until a majority has the same hash');
-    } else {
-      log.error(`state differs from the majority; this member rejects all clients, but goes on voting: ${WAY_OUT}`, {
-        majority: this.#sound.map(hex),
-      });
+    if (this.#reason === '') {
+      return log.warn('state has differed from the majority; serving no client until a majority has the same hash');
     }
+    const wayOut = raft.confState.voters.length === 2 ? 'replace' : this.#askAt === null ? 'restart' : 'wait';
+    const text = `state differs from the majority; this member rejects all clients, but goes on voting: ${WAYS_OUT[wayOut]}`;
+    log.error(text, { majority: this.#sound.map(hex) });
+  }
+
+  #stopIfOthersHaveQuorum(): void {
+    const { env, log, proposer, refuseRequests } = this.#parts;
+    this.#askAt = Number.POSITIVE_INFINITY;
+    askOthers(this.#parts, (haveQuorum) => {
+      if (this.#askAt === null || !proposer.open) return;
+      this.#askAt = env.clock.now() + ASK_MS;
+      if (!haveQuorum) return;
+      log.error('state differs from the majority; stopping, to be rebuilt at the next start', { reason: this.#reason });
+      refuseRequests();
+      stopDiverged(this.#parts, this.#successor(), this.#reason);
+    });
+  }
+
+  #verify(from: number): void {
+    const { raft, config, backend } = this.#parts;
+    if (raft.confState.voters.every((id) => id === raft.id)) return this.#raiseAlarm();
+    if (this.#state !== 'unverified') return;
+    // A snapshot of an etcd has no hash, so there is nothing to wait for.
+    if (backend.stateHash < 0 || config.tuning.stateHashCheckMs === 0) return this.#agreed();
+    this.#compare(from);
+  }
+
+  /** The only voter has no majority that could clear it, so it leaves the decision to the operator. */
+  #raiseAlarm(): void {
+    const { log, raiseAlarm } = this.#parts;
+    this.#verifyAt = Number.POSITIVE_INFINITY;
+    raiseAlarm((isRaised) => {
+      this.#verifyAt = 0;
+      if (!isRaised) return;
+      log.error(
+        'state has differed from the majority, and no other voter is left to check it, so this member has raised CORRUPT; ' +
+          'restore a backup, or check the keys and accept them with "keelctl alarm disarm"',
+      );
+      this.#release();
+    });
   }
 
   #compare(from: number): void {
-    const { env, config, raft, backend, compare, proposeFiller } = this.#parts;
+    const { env, config, raft, compare, proposeFiller } = this.#parts;
     const { stateHashEvery, stateHashCheckMs } = config.tuning;
-    // A snapshot of an etcd has no hash, so there is nothing to wait for.
-    if (backend.stateHash < 0 || stateHashCheckMs === 0) return this.#release();
-    this.#compareAt = Number.POSITIVE_INFINITY;
+    this.#verifyAt = Number.POSITIVE_INFINITY;
     compare(from, (agrees) => {
-      this.#compareAt = env.clock.now() + this.#compareMs;
+      this.#verifyAt = env.clock.now() + this.#compareMs;
       this.#compareMs = Math.min(2 * this.#compareMs, stateHashCheckMs);
       if (this.#state !== 'unverified') return;
-      if (agrees) return this.#release();
+      if (agrees) return this.#agreed();
       // Members record their hashes only at some indexes, and an idle cluster would never reach the next one.
       for (let left = stateHashEvery - (raft.commitIndex % stateHashEvery); left > 0; left--) proposeFiller();
     });
   }
 
+  #agreed(): void {
+    this.#parts.log.info('state agrees with the majority again');
+    this.#release();
+  }
+
   #release(): void {
-    const { env, config, log } = this.#parts;
     this.#state = 'sound';
     this.#sound = [];
-    bestEffort(() => setNote(env.disk, config.dataDir, 'state.diverged', null));
-    log.info('state agrees with the majority again');
+    this.#askAt = null;
+    this.#note(null);
     this.#onSound?.();
     this.#onSound = null;
   }

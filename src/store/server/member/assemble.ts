@@ -1,5 +1,6 @@
 import { MemoryBudget } from '../../../base/memory/index.js';
 import { Backup } from '../backup/backup.js';
+import { forgetHistory } from '../backup/history.js';
 import { MissedRestore } from '../backup/missed-restore.js';
 import { requestTimeoutMs } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
@@ -7,6 +8,7 @@ import { setNote } from '../data-dir/markers.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { BackgroundJobs } from '../maintenance/background-jobs.js';
+import type { Job } from '../maintenance/quarantine.js';
 import { Quarantine } from '../maintenance/quarantine.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { isUnlisted } from '../reconcile/decide.js';
@@ -75,10 +77,10 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       read: (...range) => replication.kept.read(...range),
     },
     firstEntries: () => control.initialAuth.firstEntries(),
-    maySendSnapshot: () => !control.quarantine.isActive,
+    maySendSnapshot: () => control.quarantine.maySendSnapshot(),
   });
   const opened: MemberParts = { ...stored, raft, hub };
-  const base = makeBase(opened);
+  const base = makeBase(opened, (): boolean => control.quarantine.isActive);
   const replication: Replication = makeReplication(base);
   const requests = makeRequests(base, replication, (cost) => control.jobs.quota.has(cost));
   const control: Control = makeControl(base, replication, requests, () => member);
@@ -125,14 +127,14 @@ type Timed = ReturnType<typeof makeTimed>;
 type Loop = ReturnType<typeof makeLoop>;
 
 /** Makes what any part may use. A part gets everything else by name. */
-function makeBase(opened: MemberParts) {
+function makeBase(opened: MemberParts, isQuarantined: () => boolean) {
   const { env, memberId } = opened;
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
   const successors = new Successors(opened);
   // A restored VM repeats the clock of an earlier start. An old entry must never pass for a proposal of this process.
   const ids = new RequestIds(memberId, env.crypto.randomBytes(5).readUIntBE(0, 5));
-  return { ...opened, log, waker, successors, ids, clock: env.clock, wake: waker.wake };
+  return { ...opened, log, waker, successors, ids, isQuarantined, clock: env.clock, wake: waker.wake };
 }
 
 /** Makes the queues in front of raft, the memory budget, and the sources from which a lagging follower catches up. */
@@ -218,10 +220,22 @@ function makeControl(
   // Background jobs, and the start of service
   const quarantine: Quarantine = new Quarantine({
     ...base,
+    proposer,
     refuseRequests,
     compare: (index, cb) => jobs.divergence.compare(index, cb),
     proposeFiller: () => publisher.propose(),
-    onDiverged: () => member().onDiverged?.(),
+    raiseAlarm: (cb) => {
+      // If the operator accepts this state, it begins another lineage of writes, as after --force-new-cluster.
+      backup?.leaveHistory();
+      forgetHistory(env.disk, config.dataDir);
+      jobs.raiseCorrupt(base.memberId, cb);
+    },
+    onDiverged: () => {
+      member().onDiverged?.();
+      backup?.doubtSnapshots();
+      // The new snapshot must have a higher index than those in doubt, also in an idle cluster.
+      if (backup !== null) publisher.propose();
+    },
   });
   const jobs = new BackgroundJobs({ ...base, proposer, reads, quarantine, quotaQueue });
   const initialAuth = new InitialAuth(base);
@@ -247,7 +261,7 @@ function makeControl(
   const placement = new Placement({ ...base, mayLead });
 
   // Backup
-  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
+  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads });
   const missedRestore = new MissedRestore({ ...base, backup });
   return {
     peers,
@@ -295,40 +309,43 @@ function makeTimed(
   const stalls = new Stalls({ ...base, publisher });
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
   const stepDown = { tick: () => handOver(base, successors.ranked()[0], electionMs, () => {}) };
-  // A leader in quarantine only hands over, since its decisions would rest on a wrong state.
-  const unlessQuarantinedLeader = (part: { tick(now: number): void }) => ({
-    tick: (now: number) => {
-      if (!(quarantine.isActive && raft.isLeader)) part.tick(now);
-    },
-  });
-  const ticker = new Ticker(env, raft, heartbeatMs, [
+  const leading: Job[] = [[leases, 'waits'], ...jobs.all, [versions, 'waits'], [placement, 'runs as a follower']];
+  const reconciling: Job[] = config.autoPromote || config.autoRejoin ? [[reconciler, 'runs as a follower']] : [];
+  const all: Job[] = [
     // Raft ticks first. A campaign changes its role, so this part precedes the parts that read the role.
-    early,
+    [early, 'runs'],
     // Requests expire before the jobs run, so that no job makes room for a write that has timed out.
-    proposer,
-    reads,
-    tokens,
-    gate,
-    initialAuth,
-    mvcc.watch,
-    mvcc,
-    ...(config.trial ? [stepDown] : [leases, jobs, versions, placement].map(unlessQuarantinedLeader)),
-    withheld,
-    quarantine,
-    ...(config.autoPromote || config.autoRejoin ? [unlessQuarantinedLeader(reconciler)] : []),
-    finder,
-    stalls,
-    agreement,
-    trimmed,
-    kept,
+    [proposer, 'runs'],
+    [reads, 'runs'],
+    [tokens, 'runs'],
+    [gate, 'runs'],
+    [initialAuth, 'runs'],
+    [mvcc.watch, 'runs'],
+    [mvcc, 'runs'],
+    ...(config.trial ? [[stepDown, 'runs'] as const] : leading),
+    [withheld, 'runs'],
+    [quarantine, 'runs'],
+    ...reconciling,
+    [finder, 'runs'],
+    [stalls, 'runs'],
+    [agreement, 'runs'],
+    [trimmed, 'runs'],
+    [kept, 'runs'],
     // The memory budget resizes its pools before the disk watch reads them.
-    memory,
-    disk,
-    ...(backup === null ? [] : [backup]),
-    missedRestore,
+    [memory, 'runs'],
+    [disk, 'runs'],
+    // The backup asks the gate itself, since it also acts between ticks.
+    ...(backup === null ? [] : [[backup, 'runs'] as const]),
+    [missedRestore, 'runs'],
     // The pump runs at the end of this turn, and sends whatever the ticks have produced.
-    { tick: wake },
-  ]);
+    [{ tick: wake }, 'runs'],
+  ];
+  const ticker = new Ticker(
+    env,
+    raft,
+    heartbeatMs,
+    all.map((job) => quarantine.guard(job)),
+  );
   return { disk, ticker };
 }
 
@@ -362,8 +379,10 @@ function makeLoop(
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
     compactor.check();
-    jobs.turnEnded(now);
-    versions.turnEnded();
+    if (!base.isQuarantined()) {
+      jobs.turnEnded(now);
+      versions.turnEnded();
+    }
     transfer.turnEnded();
     kept.turnEnded();
     trimmed.turnEnded();

@@ -15,6 +15,7 @@ export interface LeaseExpiryParts {
   readonly leaseLog: LeaseLog;
   /** Calls back at once, or when the open transaction has ended. */
   readonly mvcc: { whenReadable(cb: () => void): void };
+  readonly isQuarantined: () => boolean;
   readonly wake: () => void;
 }
 
@@ -79,9 +80,9 @@ export class LeaseExpiry {
     this.#lessor.demote();
   }
 
-  /** Term in which this member leads; 0 if it does not. */
+  /** Term in which this member decides on leases. It is 0 if the member does not lead, or is in quarantine. */
   get #leaderTerm(): number {
-    return this.#parts.raft.isLeader ? this.#term : 0;
+    return this.#parts.raft.isLeader && !this.#parts.isQuarantined() ? this.#term : 0;
   }
 
   /** Revokes expired leases, every `checkMs`. */

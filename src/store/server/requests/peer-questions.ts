@@ -1,6 +1,6 @@
 import { failpoint } from '../../../base/store/failpoints.js';
 import { hex } from '../../../base/util/bytes/hex.js';
-import type { MembersResponse, PeerResponder, RequestHandlers } from '../../peer/index.js';
+import type { MembersResponse, PeerResponder, RequestHandlers, RequestKind } from '../../peer/index.js';
 import { isRequestKind, requestError } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { Placement } from '../replication/placement/placement.js';
@@ -14,7 +14,8 @@ import type { Reconfiguration } from './reconfiguration.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
-  readonly raft: { readonly isLeader: boolean };
+  readonly raft: { readonly isLeader: boolean; readonly withholdsVote: boolean };
+  readonly isQuarantined: () => boolean;
   readonly backend: Backend;
   readonly clusterVersion: ClusterVersion;
   readonly membership: Membership;
@@ -40,6 +41,35 @@ const NO_REJOIN = { code: 'ERR_UNKNOWN_REQUEST', message: 'the leader runs witho
 const NO_HASH = {
   code: 'ERR_UNKNOWN_REQUEST',
   message: 'the member of keel try gives no hash, so that it raises no alarm',
+};
+
+/**
+ * What a member in quarantine does with each request. It rejects those that its applied state would decide, with the code after which the
+ * sender tries the next leader.
+ */
+const IN_QUARANTINE: Readonly<Record<RequestKind, 'serves' | 'ERR_NOT_LEADER' | 'ERR_NOT_TAKEN' | 'ERR_CORRUPT'>> = {
+  'lease-renew': 'ERR_NOT_LEADER',
+  'lease-ttl': 'ERR_NOT_LEADER',
+  'hash-kv': 'ERR_CORRUPT',
+  'conf-change': 'ERR_NOT_TAKEN',
+  'member-promote': 'ERR_NOT_LEADER',
+  rejoin: 'ERR_NOT_LEADER',
+  // Peers need these responses to find each other, and to judge this member.
+  members: 'serves',
+  'state-hashes': 'serves',
+  diverged: 'serves',
+  // These responses have nothing of the applied state.
+  backup: 'serves',
+  traffic: 'serves',
+  limit: 'serves',
+  probe: 'serves',
+  echo: 'serves',
+  'links-changed': 'serves',
+  'measure-links': 'serves',
+  'hand-over': 'serves',
+  'chosen-leader': 'serves',
+  'give-up-id': 'serves',
+  'restore-source': 'serves',
 };
 
 /** Handles all requests from other members, and from a member that wants to join, except raft messages. */
@@ -88,6 +118,9 @@ export class PeerQuestions {
     const error = kind === 'conf-change' && from === 0n ? 'only members change members' : requestError(kind, body);
     if (error !== null) return reply({ code: 'ERR_BAD_REQUEST', message: error }, null);
     if (!isRequestKind(kind)) return reply(unknownRequest(kind), null);
+    const rejection = IN_QUARANTINE[kind];
+    if (rejection !== 'serves' && this.#parts.isQuarantined())
+      return reply({ code: rejection, message: 'this member has diverged from the majority' }, null);
     // Copy the two fields, because msgpack would encode an Error in another form.
     const settle: PeerResponder = (err, value) =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
@@ -101,6 +134,7 @@ export class PeerQuestions {
       clusterVersion: clusterVersion.decided,
       isDowngrading: isDowngrading(backend) && !this.#awaitsOlderMember(),
       isLeader: raft.isLeader,
+      needsRepair: raft.withholdsVote || this.#parts.isQuarantined(),
       appliedIndex: this.#parts.backend.appliedIndex,
       unlistedUrls: inspector.unlisted.urls,
       ...inspector.report(),

@@ -8,6 +8,7 @@ import type { Metadata } from '../../../base/wire/index.js';
 import type { Damage } from '../data-dir/damage.js';
 import type { Files, Remains } from '../data-dir/inspect.js';
 import { notePath } from '../data-dir/paths.js';
+import { othersHaveQuorum } from '../maintenance/divergence-repair.js';
 import { decideClone } from './decide-clone.js';
 import { decideEmpty } from './decide-empty.js';
 import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
@@ -146,8 +147,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     const clone = log.isAlone ? decideClone(facts, owner, flags) : null;
     if (clone !== null) return clone;
     if (files.wasRemoved && facts.list !== null) return decideRemoved(facts, owner, flags);
-    if (files.diverged !== null && flags.onDiskDamage !== 'stop' && !log.isAlone)
-      return { kind: 'rebuild', reason: files.diverged };
+    const repair = decideDiverged(facts, store, log, flags);
+    if (repair !== null) return repair;
     const note = notePath(flags.dataDir, 'forced');
     const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;
     return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };
@@ -165,6 +166,16 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
   }
   if (log.hasServed) return { kind: 'force' };
   return refuse.nothingToForce(flags);
+}
+
+/** Returns null unless a diverged store may be rebuilt now. A member that keeps such a store runs in quarantine, and votes. */
+function decideDiverged({ files, discovery }: Facts, store: StoreFacts, log: LogFacts, flags: Flags): Decision | null {
+  if (files.diverged === null || flags.onDiskDamage === 'stop') return null;
+  const peers = discovery?.peers ?? [];
+  const heard = { own: log.owner, voters: log.voters, members: store.members, peers };
+  if (log.canRebuild || othersHaveQuorum(heard)) return { kind: 'rebuild', reason: files.diverged };
+  const mayHearMore = discovery === null || peers.some(({ isPending }) => isPending);
+  return mayHearMore && !log.isAlone ? { kind: 'ask' } : null;
 }
 
 /**

@@ -47,6 +47,10 @@ export interface LogFacts {
   readonly hasServed: boolean;
   /** This member is the only member in the configuration at the end of the log. */
   readonly isAlone: boolean;
+  /** The voters at the end of the log. */
+  readonly voters: readonly bigint[];
+  /** The store has diverged, and the log has every entry, so the store can be rebuilt without dropping the log. */
+  readonly canRebuild: boolean;
 }
 
 export interface DiscoveryState {

@@ -11,6 +11,7 @@ import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js
 import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
 import { damageOf, noteDamage } from '../data-dir/damage.js';
+import { readNote } from '../data-dir/markers.js';
 import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
 import { readClusterVersion } from '../state/cluster-version.js';
 import { membersAt, parseConfState } from '../state/conf-changes.js';
@@ -25,6 +26,7 @@ export class Storage {
   #store: StoreFacts | null = null;
   #log: WalOpened<Wal> | null = null;
   #wal: Wal | null = null;
+  #canRebuild = false;
   /** Until a member runs on the store, the start repairs damage or refuses it. */
   #hasMember = false;
 
@@ -51,7 +53,8 @@ export class Storage {
     const isBlank = hardState === null && entries.length === 0 && appliedIndex === 0;
     const hasServed = (entries.at(-1)?.term ?? appliedTerm) > 1;
     const isAlone = members.size === 1 && members.has(owner.nodeId);
-    return { store: this.#store, log: { owner, isBlank, hasServed, isAlone } };
+    const voters = [...members].flatMap(([id, { isLearner }]) => (isLearner ? [] : [id]));
+    return { store: this.#store, log: { owner, isBlank, hasServed, isAlone, voters, canRebuild: this.#canRebuild } };
   }
 
   /** Opens the store, or creates an empty one. */
@@ -110,6 +113,9 @@ export class Storage {
       if (from.index > 0 || !lacksEntries) throw err;
       throw new BackendError('ERR_CORRUPT', `the store is gone, and cannot be made of the log: ${err.reason}`, err);
     }
+    const { dataDir } = this.#config;
+    // This reads the whole log, so only the start of a diverged member does it.
+    if (readNote(disk, dataDir, 'state.diverged')) this.#canRebuild = Wal.isComplete(disk, dir, markFile(dataDir));
     const { hardState, entries, cut, uncertain } = this.log;
     // Only warn of a missing mark: an intact log needs none, and Wal.open has now written a new mark.
     if (!hadMark && hardState !== null) log.warn('there was no readable mark beside the write-ahead log', { dir });
@@ -154,6 +160,7 @@ export class Storage {
     this.#store = null;
     this.#log = null;
     this.#wal = null;
+    this.#canRebuild = false;
   }
 
   /** Ends the start. The rules keep this object alive, so it drops the entries that were read from the log. */

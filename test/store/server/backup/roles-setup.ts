@@ -11,7 +11,12 @@ export const progressAt = (index: number) => ({ shipped: index, isResumed: false
 
 export function start(member: Member, quarantine = { isActive: false }) {
   const { env, objects } = member;
-  const backup = new Backup({ ...member, clusterId: 0xc1n, quarantine } as never);
+  const backup = new Backup({
+    ...member,
+    clusterId: 0xc1n,
+    isQuarantined: () => quarantine.isActive,
+    alarms: { corrupt: false },
+  } as never);
   member.onApplied = (entries) => backup.applied(entries);
   /** Ticks every `stepMs` for that time, or once without a time. */
   const run = (ms = 0, stepMs = 100) => {

@@ -16,6 +16,7 @@ function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } 
   const parts = {
     lessor,
     raft: { isLeader: true },
+    isQuarantined: () => false,
     clock: { now: () => 0, wall: () => 0 },
     indexer: { add: (reader: Reader) => reader.ready(0) } as unknown as ReadIndexer,
     mvcc: { whenReadable: (cb: () => void) => void waiting.push(cb) },
@@ -62,6 +63,7 @@ function behind(renewsEarly: boolean): { renew(id: bigint): unknown[]; apply(): 
     lessor,
     indexer,
     raft: { isLeader: true },
+    isQuarantined: () => false,
     clock: { now: () => 0 },
     wake: () => indexer.startRound(0),
   };

@@ -115,8 +115,9 @@ function faultOf(action: Action): string | false {
   if (action.kind === 'open-log') return false;
   if (facts.log === null || facts.store.version === '9.0.0') return 'the log is not open, or the cluster is too new';
   if (action.kind === 'serve') return false;
+  // No peer here reports itself as a voter, so only a complete log allows a rebuild.
   if (action.kind === 'rebuild')
-    return (files.diverged === null || flags.onDiskDamage === 'stop' || facts.log.isAlone) && 'the store must stay';
+    return (flags.onDiskDamage === 'stop' || !facts.log.canRebuild) && 'the store must stay';
   if (!flags.forceNewCluster || files.forcedAs === flags.name)
     return 'nobody has asked for a new cluster at this start';
   if (facts.log.isAlone) return false;
@@ -238,6 +239,8 @@ const anyLog = anyOf<NonNullable<Facts['log']>>({
   isBlank: EITHER,
   hasServed: () => (facts.log?.isBlank ? [false] : [false, true]),
   isAlone: () => (facts.log?.isBlank ? [false] : [false, true]),
+  voters: () => [facts.log?.isAlone ? [OWN.nodeId] : MEMBERS.map(({ id }) => id)],
+  canRebuild: () => (facts.files.diverged === null ? [false] : [false, true]),
 });
 
 const anyDamage = anyOf<Omit<NonNullable<Facts['damage']>, 'file' | 'offset' | 'reason'>>({

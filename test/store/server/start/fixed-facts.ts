@@ -44,7 +44,14 @@ export const STORE: StoreFacts = {
   hasPeers: true,
 };
 
-export const LOG: LogFacts = { owner: OWN, isBlank: false, hasServed: true, isAlone: false };
+export const LOG: LogFacts = {
+  owner: OWN,
+  isBlank: false,
+  hasServed: true,
+  isAlone: false,
+  voters: STORE.members.map(({ id }) => id),
+  canRebuild: false,
+};
 
 /** Decides for a locked directory. Without further facts, nothing is open and no peer has been asked. */
 export function decideOn(files: Files, facts: Partial<Facts> = {}, flags: Partial<Flags> = {}): Decision {

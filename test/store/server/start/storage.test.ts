@@ -118,7 +118,7 @@ describe('the log of a start', () => {
     const host = new Host();
     const storage = withStore(host);
     storage.createLog(OWN);
-    const log = { owner: OWN, isBlank: true, hasServed: false, isAlone: false };
+    const log = { owner: OWN, isBlank: true, hasServed: false, isAlone: false, voters: [], canRebuild: false };
     expect(storage.facts().log).toEqual(log);
     expect(storage.log).toMatchObject({ older: [], snapshots: [], cut: null, uncertain: false });
     host.restart();

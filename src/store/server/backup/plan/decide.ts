@@ -77,7 +77,7 @@ function nextAction(facts: Facts, history: HistoryFacts): Action {
   if (role !== 'primary') return WAIT;
 
   const maySnapshot = history.knowsKeys && now >= backoffUntil.snapshot;
-  const needsSnapshot = hasGap(coverage);
+  const needsSnapshot = hasGap(coverage) || isNewestInDoubt(facts, history, folder);
   // After a failed snapshot, retention goes first, since the destination may be full.
   if (maySnapshot && needsSnapshot && !history.hasFailedSnapshot) return { kind: 'snapshot' };
   const retention = now >= backoffUntil.retention ? retentionStep(facts, history, folder) : null;
@@ -85,6 +85,11 @@ function nextAction(facts: Facts, history: HistoryFacts): Action {
   if (maySnapshot && (needsSnapshot || isSnapshotDue(facts, history, folder))) return { kind: 'snapshot' };
   if (now - folder.endedAt >= inspectEveryMs(facts.retentionMs)) return inspection;
   return history.hasOldHeartbeats && now >= backoffUntil.sweep ? { kind: 'sweep-heartbeats' } : WAIT;
+}
+
+/** A new snapshot ends the doubt only if it has a higher index. */
+function isNewestInDoubt({ appliedIndex }: Facts, { doubtedUpTo }: HistoryFacts, folder: FolderFacts): boolean {
+  return (folder.snapshots.at(-1)?.file.index ?? Number.POSITIVE_INFINITY) <= doubtedUpTo && doubtedUpTo < appliedIndex;
 }
 
 function isSnapshotDue({ appliedIndex }: Facts, history: HistoryFacts, folder: FolderFacts): boolean {

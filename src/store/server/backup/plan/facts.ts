@@ -48,6 +48,8 @@ export interface HistoryFacts {
   readonly renewUpTo: number;
   /** Snapshots up to this index are older than the retention time. */
   readonly expiredUpTo: number;
+  /** A member that has diverged may have written the snapshots up to this index. */
+  readonly doubtedUpTo: number;
   /** Index of the snapshot before which this member has deleted all files; -1 if there is none. */
   readonly prunedTo: number;
   readonly hasOldHeartbeats: boolean;

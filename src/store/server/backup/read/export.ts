@@ -161,7 +161,9 @@ class Rebuild {
     const last = entries[count - 1] as Entry;
     if (replica.mvcc.currentRev !== Math.min(revision, limit)) {
       throw new Error(
-        `entry ${last.index} gives revision ${replica.mvcc.currentRev} here, and gave ${revision} in the cluster; use the keelutl of the cluster's version`,
+        `entry ${last.index} gives revision ${replica.mvcc.currentRev} here, and gave ${revision} in the cluster; ` +
+          'if a member had diverged, it has written the snapshot or the log before that entry, so choose a state after the next snapshot; ' +
+          "otherwise use the keelutl of the cluster's version",
       );
     }
     return { index: last.index, revision: replica.mvcc.currentRev, earliest, time, link: linkOf(last) };

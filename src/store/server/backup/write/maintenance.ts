@@ -41,6 +41,7 @@ export interface MaintenanceParts {
   readonly readAccess: ReadAccess;
   readonly watermark: Watermark;
   readonly heartbeat: Heartbeat;
+  readonly snapshotDoubt: { readonly upTo: number };
   /** Called for each snapshot that this member has written and checked. */
   readonly onSnapshot: (snapshot: BackupFile) => void;
   /** Called after each action. @param foreign a file in this history's folder that another cluster has written */
@@ -52,6 +53,7 @@ const RETRY_MS = 500;
 const RETRY_MS_MAX = 5000;
 const SNAPSHOT_BACKOFF_MS_MAX = 600_000;
 const SWEEP_EVERY_MS = 600_000;
+const DOUBTED_NAMES_MAX = 10;
 
 /** Carries out the actions of decide.ts, one at a time, and notes their results as facts. */
 export class FolderMaintenance {
@@ -120,8 +122,9 @@ export class FolderMaintenance {
   }
 
   /** Cancels the running action, which releases any pin on the store. */
-  close(): void {
+  cancel(): void {
     this.#cancel?.();
+    this.#isBusy = false;
   }
 
   /** @returns the name of a foreign file, if it finds one */
@@ -240,7 +243,8 @@ export class FolderMaintenance {
       // Back off for as long as the upload took, so that a slow or full destination gets snapshots at most half of the time.
       this.backoffUntil.snapshot = env.clock.now() + Math.min(env.clock.now() - start, SNAPSHOT_BACKOFF_MS_MAX);
     }
-    const written = (yield* this.#inspector.listSnapshots()).find((file) => file.name === name);
+    const listed = yield* this.#inspector.listSnapshots();
+    const written = listed.find((file) => file.name === name);
     if (written === undefined || (yield* this.#inspector.readSnapshot(written)) === 'damaged') {
       throw new Error(`${name} was written, and is gone or damaged`);
     }
@@ -252,7 +256,19 @@ export class FolderMaintenance {
     ages.note([[written.index, 0]]);
     encryption.saw(storageOf(written));
     log.info('wrote a snapshot to the backup', { file: name, revision: written.revision, bytes: written.size });
+    this.#reportDoubted(listed.filter((file) => file !== written));
     onSnapshot(written);
+  }
+
+  /** Names the earlier snapshots if the new snapshot is the first one after a verdict. */
+  #reportDoubted(earlier: readonly BackupFile[]): void {
+    const { log, snapshotDoubt } = this.#parts;
+    if (earlier.length === 0 || earlier.some(({ index }) => index > snapshotDoubt.upTo)) return;
+    log.warn(
+      'a member has diverged, and may have written these earlier snapshots of the backup; ' +
+        'the newest state is right again, but check the keys of an earlier state before you rely on them',
+      { files: earlier.slice(-DOUBTED_NAMES_MAX).map(({ name }) => name) },
+    );
   }
 
   *#readBack(snapshot: BackupFile): Task<void> {

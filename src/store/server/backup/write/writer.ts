@@ -62,6 +62,7 @@ export class BackupWriter {
       isLogLong: logBytes >= Math.max(backend.sizeInUse, config.tuning.backupLogBytes),
       renewUpTo: ages.appliedBefore(Math.min(DAY_MS, config.backupRetentionMs / 2)),
       expiredUpTo: ages.appliedBefore(config.backupRetentionMs),
+      doubtedUpTo: this.#parts.snapshotDoubt.upTo,
       prunedTo,
       hasOldHeartbeats: this.#heartbeat.hasOld,
       hasFailedSnapshot,
@@ -155,7 +156,7 @@ export class BackupWriter {
 
   /** Cancels the maintenance and the heartbeat, but lets the upload of the log continue. */
   retire(): void {
-    this.maintenance.close();
+    this.maintenance.cancel();
     this.#cancelHeartbeat?.();
   }
 

@@ -11,9 +11,17 @@ import { readBucket } from '../../state/rows.js';
 import { fileVersions } from './storage-version.js';
 import { v2StoreJson } from './v2-store.js';
 
+interface Sender {
+  readonly env: Env;
+  readonly hub: PeerHub;
+  readonly pin: BackendPin;
+  /** Returns why the transfer must end now, or null. */
+  readonly obstacle: () => Error | null;
+}
+
 /** Sends a pinned state to an etcd member as its database file, and closes the pin. */
 export function sendDatabase(
-  { env, hub, pin }: { readonly env: Env; readonly hub: PeerHub; readonly pin: BackendPin },
+  { env, hub, pin, obstacle }: Sender,
   message: Message,
   cb: (err: Error | null) => void,
 ): void {
@@ -43,7 +51,9 @@ export function sendDatabase(
             bytes: file.size,
             source: {
               next: (done: (err: Error | null, chunk: Buffer | null) => void) =>
-                file.next((readError, pages) => done(readError, pages === null ? null : Buffer.concat(pages))),
+                file.next((readError, pages) =>
+                  done(readError ?? obstacle(), pages === null ? null : Buffer.concat(pages)),
+                ),
               close: () => file.close(),
             },
           };

@@ -43,6 +43,7 @@ export class SnapshotTransfer {
   readonly #hub: PeerHub;
   readonly #wake: () => void;
   readonly #kept: KeptLog;
+  readonly #isQuarantined: () => boolean;
   /** For each member that is being sent a snapshot, the term in which the transfer began. */
   readonly #sending = new Map<bigint, number>();
   #receiving: SnapshotImport | null = null;
@@ -51,7 +52,12 @@ export class SnapshotTransfer {
   #readers: (() => void)[] = [];
 
   constructor(
-    parts: Pick<MemberParts, 'env' | 'backend' | 'mvcc' | 'raft'> & { hub: PeerHub; kept: KeptLog; wake: () => void },
+    parts: Pick<MemberParts, 'env' | 'backend' | 'mvcc' | 'raft'> & {
+      hub: PeerHub;
+      kept: KeptLog;
+      isQuarantined: () => boolean;
+      wake: () => void;
+    },
   ) {
     this.#env = parts.env;
     this.#log = parts.env.log.with({ caller: 'store/server/replication/snapshots/snapshot-transfer.ts' });
@@ -60,6 +66,7 @@ export class SnapshotTransfer {
     this.#raft = parts.raft;
     this.#hub = parts.hub;
     this.#kept = parts.kept;
+    this.#isQuarantined = parts.isQuarantined;
     this.#wake = parts.wake;
   }
 
@@ -85,11 +92,13 @@ export class SnapshotTransfer {
       this.#raft.reportSnapshot(to, err === null);
       this.#wake();
     };
+    const obstacle = (): Error | null => (this.#isQuarantined() ? new Error('this member has diverged') : null);
     this.#backend.flush((flushError) => {
       if (flushError !== null) return report(flushError);
       this.#backend.pin((err, pin) => {
         if (err !== null || pin === null) return report(err);
-        if (this.#hub.isEtcd(to)) return sendDatabase({ env: this.#env, hub: this.#hub, pin }, message, report);
+        if (this.#hub.isEtcd(to))
+          return sendDatabase({ env: this.#env, hub: this.#hub, pin, obstacle }, message, report);
         const rows = exportSnapshot(pin, this.#env.timers);
         let first = true;
         this.#hub.sendSnapshot(
@@ -97,6 +106,7 @@ export class SnapshotTransfer {
           {
             next: (cb) => {
               if (!leads()) return cb(new Error('this member no longer leads'), null);
+              if (obstacle() !== null) return cb(obstacle(), null);
               if (!first) return rows.next(cb);
               first = false;
               this.#env.timers.defer(() => cb(null, termChunk(term)));

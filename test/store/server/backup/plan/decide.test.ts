@@ -60,6 +60,7 @@ const NO_BACKOFF = { inspection: 0, snapshot: 0, retention: 0, sweep: 0 };
 const HISTORY: HistoryFacts = {
   coverage: coverage(20, 20, 30),
   folder: FOLDER,
+  doubtedUpTo: -1,
   knowsKeys: true,
   knowsClock: true,
   readAt: NOW,

@@ -120,7 +120,7 @@ describe('an export', () => {
     (target) => {
       const { to } = setUp(snapshot(2), log(3, 4, { records: [record(3), record(4, 4, { revision: 105 })] }));
       expect(() => to(target)).toThrow(
-        "entry 4 gives revision 104 here, and gave 105 in the cluster; use the keelutl of the cluster's version",
+        /^entry 4 gives revision 104 here, and gave 105 in the cluster; if a member had diverged, .* the keelutl of the cluster's version$/,
       );
     },
   );
