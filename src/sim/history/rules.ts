@@ -48,6 +48,7 @@ export const PROMISES = {
   'data directory': 'Whatever the state of its data directory, a member serves correct data or refuses to start.',
   leadership: 'Leadership leaves a degraded machine, and no call fails for it.',
   'second world': 'Copies of members and other clusters do a cluster no harm.',
+  quarantine: 'Nothing of a diverged state leaves its member after the verdict, and its repair costs no quorum.',
   'dense log': 'Revisions have no gaps.',
   'known revision': 'An answer names a revision that exists.',
   leader: 'An election reports its true leader.',

@@ -25,8 +25,8 @@ const SHAPES = {
     afterMs: 2500,
     overrides: { aimed: true, sideScenarios: false, progress: false, backup: 'none', beginning: 'together', keys: 4 },
   },
-  /** Spends its time on the side scenarios. */
-  side: { startMsMax: 100, afterMs: 100, overrides: { progress: false } },
+  /** Spends its time on the side scenarios. That of divergence has a layer of its own. */
+  side: { startMsMax: 100, afterMs: 100, overrides: { progress: false, divergence: false } },
 } satisfies Record<string, { startMsMax: number; afterMs: number; overrides: Overrides }>;
 export type Shape = keyof typeof SHAPES;
 

@@ -21,14 +21,14 @@ export const LAYERS = {
   state: { title: 'the state machine', share: 9, ...CHEAP, load: async () => (await import('./state-layer.js')).state },
   api: {
     title: 'the API',
-    share: 17,
+    share: 15,
     batch: 5,
     hangSeconds: 60,
     load: async () => (await import('./api-layer.js')).api,
   },
   clusters: {
     title: 'clusters',
-    share: 40,
+    share: 36,
     ...COSTLY,
     load: async () => (await import('./cluster-layers.js')).clusters,
   },
@@ -37,6 +37,12 @@ export const LAYERS = {
     share: 13,
     ...COSTLY,
     load: async () => (await import('./helpers-layer.js')).helpers,
+  },
+  divergence: {
+    title: 'diverged members',
+    share: 6,
+    ...COSTLY,
+    load: async () => (await import('./divergence-layer.js')).divergence,
   },
   scenarios: {
     title: 'side scenarios',

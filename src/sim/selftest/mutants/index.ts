@@ -2,6 +2,7 @@ import { AUTH_MUTANTS } from './auth.js';
 import { BACKUP_MUTANTS } from './backup.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { COMPACTION_MUTANTS } from './compaction.js';
+import { DIVERGENCE_MUTANTS } from './divergence.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIST_MUTANTS } from './lists.js';
 import { MEMORY_MUTANTS } from './memory.js';
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...START_MUTANTS,
   ...LIST_MUTANTS,
   ...WORLD_MUTANTS,
+  ...DIVERGENCE_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

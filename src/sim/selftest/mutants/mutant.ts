@@ -33,6 +33,7 @@ export function focus(faultKinds: readonly FaultKind[], more: Overrides = {}): O
     ...load,
     progress: false,
     secondWorld: false,
+    divergence: false,
     faultKinds,
     faultEveryMs: 800,
     ...more,

@@ -32,6 +32,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     sideScenarios: true,
     aimed: false,
     secondWorld: root.split('second world').chance(7, 20),
+    divergence: root.split('divergence').chance(1, 5),
     restored: root.split('restored').chance(1, 4),
     beginning: root.split('late start').chance(1, 5)
       ? root.split('beginning').pick(['late-member', 'early-learner'])

@@ -16,6 +16,7 @@ import { beyondBounds, deletedRemains, measure, storeOf, tooManyOpen } from '../
 import type { SimOptions } from '../options.js';
 import { compactionScenario, drawnCompactionSituation } from '../scenarios/compaction.js';
 import { dataDirScenario } from '../scenarios/data-dir/scenario.js';
+import { divergenceScenario } from '../scenarios/divergence/scenario.js';
 import { handOverScenario } from '../scenarios/hand-over/scenario.js';
 import { listScenario } from '../scenarios/lists/scenario.js';
 import { hasMemoryScenario, memoryScenario } from '../scenarios/memory.js';
@@ -67,6 +68,7 @@ function checkSideScenarios(input: FinalInput): void {
   if (!input.failed()) checkCompaction(input);
   if (!input.failed()) checkListScenario(input);
   if (!input.failed()) checkSecondWorld(input);
+  if (!input.failed()) checkDivergence(input);
   if (!input.failed()) checkMemoryScenario(input);
   if (!input.failed()) checkHandOverScenario(input);
 }
@@ -90,6 +92,11 @@ function checkListScenario({ oracle, options }: FinalInput): void {
 function checkSecondWorld({ oracle, options }: FinalInput): void {
   const found = options.secondWorld ? worldsScenario(options.seed) : null;
   if (found !== null) oracle.report('second world', found);
+}
+
+function checkDivergence({ oracle, options }: FinalInput): void {
+  const found = options.divergence ? divergenceScenario(options.seed) : null;
+  if (found !== null) oracle.report('quarantine', found);
 }
 
 function checkMemoryScenario({ oracle, options }: FinalInput): void {

@@ -1,9 +1,12 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
+import { AS_ROOT } from '../../../../src/sim/caller.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
+import { divergenceScenario } from '../../../../src/sim/selftest/scenarios/divergence/scenario.js';
 import type { MvccStore } from '../../../../src/store/mvcc/index.js';
+import type { MemberConfig } from '../../../../src/store/server/config.js';
 import type { HashPoint } from '../../../../src/store/server/maintenance/hash-trail.js';
-import { HashTrail, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
+import { HashTrail, isConfirmed, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
 import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 describe('HashTrail', () => {
@@ -282,4 +285,113 @@ test('members that restart, lag and receive snapshots do not count as diverged',
     expect(harness.failures).toEqual([]);
     expect(harness.lines.filter((line) => line.level === 'error').map((line) => line.msg)).toEqual([]);
   }
+});
+
+describe('a member in quarantine', () => {
+  const point: HashPoint[] = [[10, 1]];
+  const trails = (...ids: bigint[]) => new Map(ids.map((id) => [id, point]));
+
+  test.each<[string, bigint[], bigint[], bigint[], boolean]>([
+    ['is cleared by a majority with a sound member', [1n, 2n], [1n, 2n, 3n], [1n], true],
+    ['is not cleared by its own hash as the only voter', [1n], [1n], [1n], false],
+    ['is not cleared by a learner', [1n, 2n], [1n], [1n], false],
+    ['is not cleared by another member in quarantine', [1n, 2n], [1n, 2n, 3n], [1n, 2n], false],
+    ['is not cleared by a minority', [1n, 2n], [1n, 2n, 3n, 4n], [1n], false],
+  ])('%s', (_, agreeing, voters, quarantined, isCleared) => {
+    expect(isConfirmed(point, trails(...agreeing), voters, quarantined)).toBe(isCleared);
+  });
+
+  test('has no say in the verdict on another member', () => {
+    const differing = new Map([...trails(1n, 2n), [3n, [[10, 2]] as HashPoint[]]]);
+    expect(judge(differing, [1n, 2n, 3n], [1n, 2n])).toBeNull();
+    expect(judge(differing, [1n, 2n, 3n], [1n])).toMatchObject({ diverged: [], undecided: true });
+  });
+
+  /** Returns a cluster whose log is too short for a rebuild. A follower has diverged, and keeps running. */
+  function quarantined(seed: number, config: Partial<MemberConfig> = {}) {
+    const harness = new DiskHarness({
+      seed,
+      tuning: QUICK,
+      config: { onDiskDamage: 'stop', strictReconfigCheck: false, ...config },
+    });
+    harness.start();
+    harness.load(1000);
+    harness.cluster.run(500);
+    const node = harness.follower();
+    skew(node);
+    writes(harness, 1500, node);
+    expect(node.member?.isDiverged).toBe(true);
+    const leader = harness.leader as SimNode;
+    const third = harness.nodes.find((other) => other !== node && other !== leader) as SimNode;
+    const messages = (of = node) => harness.linesOf(of).map(({ msg }) => msg);
+    return { harness, node, leader, third, messages };
+  }
+
+  function restartForRepair(node: SimNode): void {
+    node.crash('process');
+    node.configure({ onDiskDamage: 'repair' });
+    node.start();
+  }
+
+  test('keeps its log and its vote while another member is down, and exits once when that member is back', () => {
+    const { harness, node, third, messages } = quarantined(11);
+    third.crash('process');
+    restartForRepair(node);
+    const before = harness.acked.size;
+    writes(harness, 15_000, node);
+    expect(harness.acked.size).toBeGreaterThan(before);
+    expect([harness.failures, harness.asides(node)]).toEqual([[], []]);
+    expect(messages()).toContainEqual(expect.stringContaining('once the other voters have a quorum without it'));
+
+    third.start();
+    harness.until(30_000, 'it exits', () => !node.up);
+    harness.settle();
+    expect([harness.failures.length, harness.asides(node).length]).toEqual([1, 1]);
+  });
+
+  test('in a cluster of two never drops its log, raises no alarm, and advises to replace it', () => {
+    const { harness, node, leader, third, messages } = quarantined(12);
+    const id = idOf(third);
+    leader.enter((member) => member.memberRemove(id, AS_ROOT, { ok: () => {}, fail: () => {} }));
+    harness.until(30_000, 'the third member is gone', () => third.gone);
+    harness.cluster.run(1000);
+    restartForRepair(node);
+    writes(harness, 15_000, node);
+    const before = harness.acked.size;
+    writes(harness, 1000, node);
+    expect(harness.acked.size).toBeGreaterThan(before);
+    expect([harness.failures, harness.asides(node), alarmsOf(leader)]).toEqual([[], [], []]);
+    expect(messages()).toContainEqual(expect.stringContaining('remove this member and add it again'));
+  });
+
+  test('as the only up-to-date voter sends no snapshot, and says why the cluster waits', () => {
+    const { harness, node, leader, third, messages } = quarantined(13);
+    third.crash('process');
+    writes(harness, 8000, node);
+    leader.crash('process');
+    third.start();
+    harness.cluster.run(30_000);
+    expect(third.ready).toBe(false);
+    expect(messages()).toContainEqual(expect.stringContaining('a peer needs a snapshot'));
+
+    leader.start();
+    harness.until(60_000, 'the third member serves', () => third.ready);
+    expect(third.member?.revision).toBe(leader.member?.revision);
+  });
+
+  test('makes a sound member write a new snapshot, and name the earlier ones', () => {
+    const { harness, node, leader } = quarantined(14, { backupUrl: 'file:///backup' });
+    writes(harness, 5000, node);
+    const snapshots = [...harness.cluster.objects.objects.keys()].filter((name) => name.endsWith('.snap')).sort();
+    const warnings = harness
+      .linesOf(leader)
+      .filter(({ msg }) => msg.includes('may have written these earlier snapshots'));
+    expect(warnings.map(({ fields }) => fields.files)).toEqual([snapshots.slice(0, -1)]);
+  });
+});
+
+describe('the scenario of divergence among other faults', () => {
+  test.each([1, 2, 3, 4, 5, 6, 7, 8])('passes with seed %i', (seed) => {
+    expect(divergenceScenario(seed)).toBeNull();
+  });
 });
