@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { ClassicLevel } from 'classic-level';
+import { compactChecked } from '../../leveldb/compaction.js';
 import { rewindLogs } from '../../leveldb/log.js';
 import { holdMaps } from '../../leveldb/memory-maps.js';
 import { middleKey } from '../../leveldb/middle-key.js';
@@ -63,6 +64,8 @@ const UNCACHED_ROW_BYTES = 2 << 10;
 
 /** Stops the halving of a range whose single row is larger than that size. */
 const HALVINGS_MAX = 60;
+
+const AFTER_ALL_ROWS = Buffer.from([0xff, 0xff]);
 
 type Level = ClassicLevel<Buffer, Buffer>;
 
@@ -146,6 +149,8 @@ class LevelStore implements KvStore {
   #reading: { readonly keyEncoding: 'buffer'; readonly valueEncoding: 'buffer' } = this.#key;
   #writes: (() => Promise<void>)[] = [];
   #closing = false;
+  /** Error of a compaction's own write. LevelDB would append later batches to the partial record, and lose them at the next open. */
+  #tornLog: Error | null = null;
   /** Open scans and snapshots, and pending operations: a close waits for them. */
   #children = 0;
   #closeNow: (() => void) | null = null;
@@ -197,7 +202,7 @@ class LevelStore implements KvStore {
 
   async #write(write: (options: { sync: boolean }) => Promise<void>, sync: boolean, cb: SyncCallback): Promise<void> {
     const timeOfWrite = timePoolWork();
-    const failure = await write({ sync }).then(
+    const failure = await (this.#tornLog === null ? write({ sync }) : Promise.reject(this.#tornLog)).then(
       () => null,
       (err: unknown) => err,
     );
@@ -293,23 +298,30 @@ class LevelStore implements KvStore {
 
   async #compactAll(gte: Buffer, lt: Buffer): Promise<void> {
     // The rows of the log must be in a table that the marks can find.
-    await this.#db.compactRange(lt, lt, this.#key);
-    await markTables(this.#db, gte, lt);
-    await this.#compact(gte, lt);
+    await compactChecked(this.#db, lt, lt);
+    await markTables(this.#db, gte, lt).catch((err: Error) => {
+      this.#tornLog = err;
+      throw err;
+    });
+    await this.#compact(gte, lt, true);
   }
 
   /** Compacts one subrange at a time, because a call cannot be interrupted and a few gigabytes take a minute. */
-  async #compact(gte: Buffer, lt: Buffer): Promise<void> {
+  async #compact(gte: Buffer, lt: Buffer, isThorough = false): Promise<void> {
+    let hasTables = isThorough;
     const subranges: [gte: Buffer, lt: Buffer, depth: number][] = [[gte, lt, 0]];
     for (let subrange = subranges.pop(); subrange !== undefined; subrange = subranges.pop()) {
       if (this.#closing) throw Object.assign(new Error('the store is closing'), { code: 'ERR_CLOSED' });
       const [from, to, depth] = subrange;
       const mid = depth < HALVINGS_MAX ? middleKey(from, to) : null;
       const bytes = mid === null ? 0 : await this.#db.approximateSize(from, to, this.#key);
+      hasTables ||= bytes > 0;
       if (mid !== null && bytes > this.#options.compactBytesMax)
         subranges.push([mid, to, depth + 1], [from, mid, depth + 1]);
-      else await this.#db.compactRange(from, to, this.#key);
+      else await compactChecked(this.#db, from, to);
     }
+    // Only a further call shows whether the last merge has failed.
+    if (hasTables) await compactChecked(this.#db, AFTER_ALL_ROWS, AFTER_ALL_ROWS);
   }
 
   /** Waits for open scans and snapshots, because classic-level would close them under their readers. */

@@ -201,7 +201,10 @@ export interface KvStore {
   scan(range: KvRange): KvScan;
   /** Pins the current state until it is closed. */
   snapshot(): KvSnapshot;
-  /** Reclaims the space of deleted rows in a range. Also moves all earlier writes from the store's log to tables. */
+  /**
+   * Reclaims the space of deleted rows in a range. Also moves all earlier writes from the store's log to tables.
+   * Fails if either was not done. The store may still take writes then.
+   */
   compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void;
   /** Waits for pending operations, open scans and snapshots. No call may follow. */
   close(cb: IoCallback): void;

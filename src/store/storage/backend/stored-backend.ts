@@ -424,7 +424,14 @@ export class StoredBackend implements Backend {
     this.#flusher.applied();
     this.flush((flushError) => {
       if (flushError !== null) return cb(flushError);
-      this.#reclaimer.purge(store, (err) => cb(err && BackendError.from(err, 'backend: defragment')));
+      this.#reclaimer.purge(store, (err) => {
+        if (err === null) return cb(null);
+        const failure = BackendError.from(err, 'backend: defragment');
+        if (store !== this.#store || this.#closing !== null) return cb(failure);
+        // A flush shows whether LevelDB still takes writes. If it does not, the flush fails with the cause, and stops the member.
+        this.#flusher.applied();
+        this.flush((writeError) => cb(writeError ?? failure));
+      });
     });
   }
 

@@ -159,3 +159,43 @@ test('close stops a compaction between two pieces', async () => {
   await wait((cb) => store.close(cb));
   expect(await compacted).toBe('ERR_CLOSED');
 });
+
+/** LevelDB cannot create a table where a directory has the table's name. */
+function blockNewTables(): void {
+  for (let number = 1; number < 100; number++) {
+    const path = `${dir}/db/${String(number).padStart(6, '0')}.ldb`;
+    if (!existsSync(path)) mkdirSync(path);
+  }
+}
+
+const moveLog = (store: KvStore) => wait((cb) => store.compactRange(Buffer.from([255]), Buffer.from([255, 255]), cb));
+
+test('a compaction fails if LevelDB cannot write its log to a table', async () => {
+  const store = await open();
+  await put(store, { a: 'x' });
+  blockNewTables();
+  await expect(moveLog(store)).rejects.toThrow('LevelDB could not rewrite its files');
+  await expect(put(store, { b: 'y' })).rejects.toThrow('.ldb');
+});
+
+test('a compaction fails if LevelDB cannot merge its tables', async () => {
+  const store = await open();
+  for (const value of ['old', 'new']) {
+    await put(store, { b: value.repeat(1000) });
+    await moveLog(store);
+  }
+  blockNewTables();
+  const compacted = wait((cb) => store.compactRange(b('a'), b('z'), cb));
+  await expect(compacted).rejects.toThrow('LevelDB could not rewrite its files');
+});
+
+test('compactions succeed beside writes and beside each other', async () => {
+  const store = await open();
+  const repeat = async (step: () => Promise<unknown>): Promise<void> => {
+    for (let i = 0; i < 100; i++) await step();
+  };
+  const write = () => put(store, { a: 'x'.repeat(5000) });
+  const merge = () => wait((cb) => store.compactRange(b('a'), b('z'), cb, { isThorough: true }));
+  await Promise.all([repeat(write), repeat(write), repeat(merge), repeat(() => moveLog(store))]);
+  expect(store.getSync(b('a'))?.length).toBe(5000);
+});
