@@ -3,7 +3,9 @@ import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { isStartedAs, showAs } from '../tools/terminal/as-etcd.js';
 import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
+import { rememberWorkingDirectory } from '../tools/terminal/working-directory.js';
 
+rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
 useOwnResolver();

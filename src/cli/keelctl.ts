@@ -5,10 +5,12 @@ import { showAs } from '../tools/terminal/as-etcd.js';
 import { processIo } from '../tools/terminal/io.js';
 import { rawArguments } from '../tools/terminal/raw-text.js';
 import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
+import { rememberWorkingDirectory } from '../tools/terminal/working-directory.js';
 import { runCommandLine } from './keelctl/main.js';
 import { movedCommand, runMovedCommand } from './keelctl/moved-commands.js';
 import { ROOT } from './keelctl/tree.js';
 
+rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
 useOwnResolver();

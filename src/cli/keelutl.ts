@@ -4,9 +4,11 @@ import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { showAs } from '../tools/terminal/as-etcd.js';
 import { processIo } from '../tools/terminal/io.js';
 import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
+import { rememberWorkingDirectory } from '../tools/terminal/working-directory.js';
 import { runUtility } from './keelutl/main.js';
 import { UTILITY } from './keelutl/tree.js';
 
+rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
 useOwnResolver();

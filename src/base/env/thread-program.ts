@@ -1,7 +1,12 @@
 type Source = (...args: never[]) => unknown;
 
-/** Returns the text of a thread that calls `main(require, ...parts)`. Each function may use nothing from outside itself. */
-export function threadProgram(main: Source, ...parts: Source[]): string {
-  // esbuild's keepNames wraps inner functions in calls of __name.
-  return `const __name = (fn) => fn; (${main})(${['require', ...parts].join(', ')});`;
+/**
+ * Returns a module for a thread that calls `main(require, ...parts)`. Each function may use nothing from outside itself. It is a data URL,
+ * because Node cannot evaluate a script without a working directory.
+ */
+export function threadProgram(main: Source, ...parts: Source[]): URL {
+  // esbuild's keepNames wraps inner functions in calls of __name. Without the sourceURL, each line of a stack would quote the whole module.
+  const text = `import { createRequire } from 'node:module'; const __name = (fn) => fn;
+    (${main})(${['createRequire(process.execPath)', ...parts].join(', ')});\n//# sourceURL=keel-thread`;
+  return new URL(`data:text/javascript,${encodeURIComponent(text)}`);
 }

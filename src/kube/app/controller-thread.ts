@@ -1,8 +1,9 @@
 /** Runs the controllers in a thread of their own, so that their work on large objects delays no request. */
 import type { Duplex } from 'node:stream';
 import type { MessagePort } from 'node:worker_threads';
-import { isMainThread, MessageChannel, parentPort, Worker, workerData } from 'node:worker_threads';
+import { isMainThread, MessageChannel, parentPort, workerData } from 'node:worker_threads';
 import type { Logger } from '../../base/util/interfaces/log.js';
+import { startThread } from '../../base/util/runtime/thread-options.js';
 import type { ControllerSettings } from './controllers.js';
 import { ownControllers, startControllers } from './controllers.js';
 import type { LeaseTiming } from './options.js';
@@ -40,7 +41,7 @@ export interface ControllerThreadOptions {
 export function startControllerThread({ program, job, serve, log }: ControllerThreadOptions): {
   stop(): Promise<void>;
 } {
-  const thread = new Worker(program, { workerData: job });
+  const thread = startThread(program, { workerData: job, env: process.env });
   let stopping: Promise<void> | undefined;
   thread.on('message', (told: ThreadMessage) => {
     if ('connection' in told) serve(new PortSocket(told.connection));

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { PASSWORD_BYTES_MAX } from '../../util/interfaces/env.js';
-import { packageThreadOptions } from '../../util/runtime/thread-options.js';
+import { packageThreadOptions, startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { BcryptJob, BcryptResult } from './bcrypt-worker.js';
 import { bcryptWorker } from './bcrypt-worker.js';
@@ -43,8 +43,7 @@ export class BcryptThread {
 
   #started(): Worker {
     if (this.#worker !== null) return this.#worker;
-    const worker = new Worker(threadProgram(bcryptWorker), {
-      eval: true,
+    const worker = startThread(threadProgram(bcryptWorker), {
       // A bundle in CommonJS has no import.meta.url.
       workerData: { module: createRequire(import.meta.url ?? __filename).resolve('bcryptjs') },
       ...packageThreadOptions(),

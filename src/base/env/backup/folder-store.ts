@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { errorFrom } from '../../util/files/system-error.js';
 import type { IoCallback } from '../../util/interfaces/env.js';
 import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/interfaces/object-store.js';
+import { startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { FolderCall, FolderResponse } from './folder-worker.js';
 import { folderWorker } from './folder-worker.js';
@@ -125,11 +126,8 @@ export class FolderStore implements ObjectStore {
   }
 
   #start(): Worker {
-    const worker = new Worker(threadProgram(folderWorker), {
-      eval: true,
+    const worker = startThread(threadProgram(folderWorker), {
       workerData: { root: this.#root, canSyncFolders: process.platform !== 'win32' },
-      execArgv: [],
-      env: {},
       resourceLimits: { maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     });
     worker.on('message', (response: FolderResponse) => {

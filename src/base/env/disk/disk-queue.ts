@@ -1,8 +1,9 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import { fileNames } from '../../util/files/file-names.js';
 import { errorFrom } from '../../util/files/system-error.js';
 import type { SyncCallback } from '../../util/interfaces/env.js';
+import { startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { DiskReport, DiskShared } from './disk-runner.js';
 import { DELAY, diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
@@ -133,11 +134,8 @@ export class DiskQueue {
   }
 
   #start(): Worker {
-    const worker = new Worker(threadProgram(diskWorker, diskRunner, fileNames), {
-      eval: true,
+    const worker = startThread(threadProgram(diskWorker, diskRunner, fileNames), {
       workerData: this.#shared,
-      execArgv: [],
-      env: {},
       trackUnmanagedFds: false,
       resourceLimits: { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },
     });

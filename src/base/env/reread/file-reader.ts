@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { errorFrom } from '../../util/files/system-error.js';
+import { startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { ReadRequest, ReadResponse } from './reader-worker.js';
 import { readContent, readerWorker, stateOfFiles } from './reader-worker.js';
@@ -21,7 +22,7 @@ interface Job {
  * A hung read keeps its thread. Later reads of the same files wait for it, and all others go on in a new thread.
  */
 export class FileReader {
-  readonly #program: string;
+  readonly #program: URL;
   readonly #waiting: Job[] = [];
   readonly #hung = new Set<Job>();
   #current: Job | null = null;
@@ -74,7 +75,7 @@ export class FileReader {
 
   async #startThread(): Promise<Worker> {
     const resourceLimits = { maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
-    const worker = new Worker(this.#program, { eval: true, execArgv: [], env: {}, resourceLimits });
+    const worker = startThread(this.#program, { resourceLimits });
     // Wait for a first response, so that a slow start is not taken for a hung read.
     await ask(worker, { paths: [] });
     return worker;

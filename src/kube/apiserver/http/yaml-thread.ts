@@ -1,6 +1,6 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import type { ToStringOptions } from 'yaml';
-import { packageThreadOptions } from '../../../base/util/runtime/thread-options.js';
+import { packageThreadOptions, startThread } from '../../../base/util/runtime/thread-options.js';
 import { ApiError, badRequest } from '../../api/api-error.js';
 import type { DecodedBody } from '../../api/encoding/accept.js';
 import { TextError } from '../../api/encoding/json-text.js';
@@ -61,7 +61,7 @@ function run(text: string, style: PrintStyle | undefined): Promise<YamlResult> {
 /** Thread shared by all servers of the process. It keeps the process alive only while a call is pending. */
 function started(): Worker {
   if (worker !== null) return worker;
-  const thread = new Worker(new URL('./yaml-worker.js', import.meta.url), packageThreadOptions());
+  const thread = startThread(new URL('./yaml-worker.js', import.meta.url), packageThreadOptions());
   thread.unref();
   thread.on('message', (result: YamlResult) => {
     const { resolve } = waiting.get(result.id)!;

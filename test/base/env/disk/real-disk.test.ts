@@ -315,7 +315,7 @@ test('the disk thread keeps the process alive only while a callback is pending',
       data: new Uint8Array(new SharedArrayBuffer(1024)),
       lossy: false,
     };
-    const worker = new Worker(${JSON.stringify(threadProgram(diskWorker, diskRunner, fileNames))}, { eval: true, workerData: shared });
+    const worker = new Worker(new URL(${JSON.stringify(threadProgram(diskWorker, diskRunner, fileNames))}), { workerData: shared });
     const fd = fs.openSync(process.argv[1] + '/out', 'w+');
     shared.data.set(Buffer.from('hi'), 0);
     shared.slots.set([2, fd, 0, 0, 0, 2,  4, fd, -1, 0, 0, 0]);

@@ -1,8 +1,9 @@
 import { writeSync } from 'node:fs';
-import type { MessagePort } from 'node:worker_threads';
-import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import type { MessagePort, Worker } from 'node:worker_threads';
+import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { threadProgram } from '../../../../base/env/thread-program.js';
 import { FAILPOINTS, setFailpointListener } from '../../../../base/store/failpoints.js';
+import { startThread } from '../../../../base/util/runtime/thread-options.js';
 import type { Term, Terms } from './gofail-terms.js';
 import { parseSettings, parseTerms, sleepMs } from './gofail-terms.js';
 import type { GofailListening, GofailRequest, GofailResponse } from './gofail-worker.js';
@@ -132,8 +133,7 @@ export class Gofail {
     const port = Number(address.slice(colon + 1));
     if (colon < 0 || !Number.isInteger(port)) throw new GofailError(`GOFAIL_HTTP: bad address ${address}`);
     const { port1, port2 } = new MessageChannel();
-    const worker = new Worker(threadProgram(gofailWorker), {
-      eval: true,
+    const worker = startThread(threadProgram(gofailWorker), {
       name: 'gofail',
       workerData: { host, port, signals: this.#signals, channel: port2 },
       transferList: [port2],
