@@ -1,6 +1,7 @@
 import { closeSync, fsyncSync, ftruncateSync, openSync, readdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvChange, KvOpenOptions } from '../util/interfaces/env.js';
+import type { OnDamage } from './manifest.js';
 import { logRecords, Varints } from './manifest.js';
 
 /*
@@ -29,12 +30,12 @@ function logPaths(dir: string, first: number): string[] {
  * Reads the batches that are not in tables yet, oldest first. Skips damaged ones, as LevelDB does.
  * @param onDamage gets the place of each damaged record; records with one flipped bit are then mended
  */
-export function readLoggedBatches(dir: string, first = 0, onDamage?: (what: string) => void): LoggedBatch[] {
+export function readLoggedBatches(dir: string, first = 0, onDamage?: OnDamage): LoggedBatch[] {
   const batches: LoggedBatch[] = [];
   for (const path of logPaths(dir, first)) {
     for (const { at, data, isMended } of logRecords(readFileSync(path), onDamage !== undefined)) {
-      if (isMended) onDamage?.(`${path} at byte ${at}: a flipped bit was corrected`);
-      if (data === null || data.length < HEAD_BYTES) onDamage?.(`${path} at byte ${at}: a batch cannot be read`);
+      if (isMended) onDamage?.(`${path} at byte ${at}: a flipped bit was corrected`, false);
+      if (data === null || data.length < HEAD_BYTES) onDamage?.(`${path} at byte ${at}: a batch cannot be read`, true);
       else batches.push({ path, at, sequence: data.readUIntLE(0, 6), changes: changesOf(data) });
     }
   }

@@ -14,6 +14,9 @@ const MASK_DELTA = 0xa282ead8;
 
 const TAG = { comparator: 1, log: 2, next: 3, sequence: 4, pointer: 5, deleted: 6, added: 7, previousLog: 9 } as const;
 
+/** Gets a damaged place in a file. `mayHideRows` is false if no row can be missing or outdated without a trace because of it. */
+export type OnDamage = (what: string, mayHideRows: boolean) => void;
+
 export interface TableFile {
   readonly number: number;
   readonly bytes: number;

@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvRow } from '../util/interfaces/env.js';
 import { readLoggedBatches } from './log.js';
+import type { OnDamage } from './manifest.js';
 import { parseManifest } from './manifest.js';
 import type { Version } from './table-file.js';
 import { compareVersions, TableFile } from './table-file.js';
@@ -16,7 +17,7 @@ export class LevelFiles {
   readonly #logged: Version[];
 
   /** @param onDamage gets each damaged place, possibly more than once. Without it, damage throws ERR_CORRUPT */
-  constructor(dir: string, onDamage?: (what: string) => void) {
+  constructor(dir: string, onDamage?: OnDamage) {
     const { names, firstLog } = liveFiles(dir, onDamage);
     this.#tables = names.map((name) => new TableFile(join(dir, name), onDamage));
     this.#tables.sort((a, b) => a.first.compare(b.first));
@@ -62,17 +63,25 @@ export class LevelFiles {
 }
 
 /** Finds the tables and the first log that the MANIFEST names. Where it is damaged and `onDamage` is given, takes all files. */
-function liveFiles(dir: string, onDamage?: (what: string) => void): { names: string[]; firstLog: number } {
+function liveFiles(dir: string, onDamage?: OnDamage): { names: string[]; firstLog: number } {
   try {
     const path = join(dir, readFileSync(join(dir, 'CURRENT'), 'latin1').trimEnd());
     const manifest = parseManifest(readFileSync(path));
     if (manifest === null)
       throw Object.assign(new Error(`${path} does not read as a MANIFEST`), { code: 'ERR_CORRUPT' });
-    const names = manifest.tables.map(({ number }) => `${String(number).padStart(6, '0')}.ldb`);
+    const names = manifest.tables.map(({ number }) => fileName(number, 'ldb'));
+    // A MANIFEST that has lost its end is well-formed, but names files that LevelDB has deleted since, and lacks the newer tables.
+    const needed = manifest.firstLog === 0 ? names : [...names, fileName(manifest.firstLog, 'log')];
+    const gone = onDamage && needed.find((name) => !existsSync(join(dir, name)));
+    if (gone !== undefined) throw new Error(`${join(dir, gone)} is gone, although ${path} names it`);
     return { names, firstLog: manifest.firstLog };
   } catch (err) {
     if (onDamage === undefined) throw err;
-    onDamage((err as Error).message);
+    onDamage((err as Error).message, true);
     return { names: readdirSync(dir).filter((name) => name.endsWith('.ldb')), firstLog: 0 };
   }
+}
+
+function fileName(number: number, extension: string): string {
+  return `${String(number).padStart(6, '0')}.${extension}`;
 }

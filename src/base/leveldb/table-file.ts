@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import type { OnDamage } from './manifest.js';
 import { Varints, verified } from './manifest.js';
 import { unsnappy } from './snappy.js';
 import type { Handle } from './tables.js';
@@ -25,14 +26,14 @@ export function compareVersions(a: Version, b: Version): number {
 /** Reads a table of LevelDB from its file (format: tables.ts), and verifies each block. */
 export class TableFile {
   readonly #path: string;
-  readonly #onDamage: ((what: string) => void) | undefined;
+  readonly #onDamage: OnDamage | undefined;
   /** The blocks, each with a key that none of its keys exceeds. */
   readonly #blocks: { readonly last: Buffer; readonly handle: Handle }[] = [];
   /** No key of the table is lower. */
   readonly first: Buffer;
 
   /** @param onDamage gets each damaged place, and reading goes on with what is left. Without it, damage throws ERR_CORRUPT */
-  constructor(path: string, onDamage?: (what: string) => void) {
+  constructor(path: string, onDamage?: OnDamage) {
     this.#path = path;
     this.#onDamage = onDamage;
     try {
@@ -72,7 +73,7 @@ export class TableFile {
     const stored = block.subarray(0, bytes + 1);
     const checked = verified(stored, block.readUInt32LE(bytes + 1), this.#onDamage !== undefined);
     if (checked === null) this.#damaged(`${where}: a block fails its checksum`);
-    else if (checked.isMended) this.#damaged(`${where}: a flipped bit was corrected`);
+    else if (checked.isMended) this.#onDamage?.(`${where}: a flipped bit was corrected`, false);
     const data = checked?.bytes ?? stored;
     const contents = data[bytes] === 1 ? unsnappy(data.subarray(0, bytes)) : data.subarray(0, bytes);
     const versions = contents === null ? [] : versionsOf(contents);
@@ -94,7 +95,7 @@ export class TableFile {
 
   #damaged(what: string): void {
     if (this.#onDamage === undefined) throw Object.assign(new Error(what), { code: 'ERR_CORRUPT' });
-    this.#onDamage(what);
+    this.#onDamage(what, true);
   }
 }
 

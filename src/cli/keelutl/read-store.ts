@@ -1,5 +1,6 @@
 /** Reads a stopped member's store without writing to its data directory, which may be on a read-only or failing disk. */
 import type { RealEnv } from '../../base/env/real-env.js';
+import type { OnDamage } from '../../base/leveldb/manifest.js';
 import { LevelFiles } from '../../base/leveldb/stored-files.js';
 import type { BackendError, ReadOnlyStore, StoredRows } from '../../store/storage/backend/index.js';
 import { checkedCounters, readKeelFile, readOnlyStore, withValues } from '../../store/storage/backend/index.js';
@@ -29,17 +30,19 @@ export async function withStoredRows<T>(
   env: RealEnv,
   context: Context,
   dataDir: string,
-  onDamage: ((what: string) => void) | undefined,
+  onDamage: OnDamage | undefined,
   work: (rows: StoredRows, dir: string) => Promise<T>,
 ): Promise<T> {
   const folder = storeFolderOf(dataDir);
+  // The file KEEL has no rows, and a row whose value cannot be read is still listed.
+  const onOtherDamage = onDamage && ((what: string) => onDamage(what, false));
   return whileStopped(env, context, dataDir, 'shared', async () => {
-    const dir = currentStore(env, folder, onDamage);
+    const dir = currentStore(env, folder, onOtherDamage);
     const unlock = env.disk.lock(`${dir}/LOCK`, 'shared');
     if (unlock === null) throw inUse(dir);
     try {
       const files = new LevelFiles(dir, onDamage);
-      return await work(withValues(env.disk, dir, files.rows.bind(files), onDamage), dir);
+      return await work(withValues(env.disk, dir, files.rows.bind(files), onOtherDamage), dir);
     } finally {
       unlock();
     }

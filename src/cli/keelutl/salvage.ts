@@ -1,15 +1,23 @@
 import { basename, dirname } from 'node:path';
 import type { RealEnv } from '../../base/env/real-env.js';
-import { readCheckpointBlocks } from '../../store/embed/offline.js';
+import type { OnDamage } from '../../base/leveldb/manifest.js';
+import { logFolder, markFile, readCheckpointBlocks, readNote } from '../../store/embed/offline.js';
 import type { Salvage } from '../../store/mvcc/index.js';
 import { salvage } from '../../store/mvcc/index.js';
 import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
 import { BackendError, checkedCounters, readOnlyStore } from '../../store/storage/backend/index.js';
+import { provenLastIndex } from '../../store/storage/wal/index.js';
 import type { Context } from '../common/context.js';
 import { log } from './log.js';
 import { withStoredRows } from './read-store.js';
 
-/** Gives `work` what is intact in a damaged store, and then prints what is lost (`snapshot save --skip-damaged`). */
+const CANNOT_TELL_ROWS =
+  'Cannot tell all that is lost: a part of the store cannot be read, so any key, lease, user or role may be missing or outdated';
+
+/**
+ * Gives `work` what is intact in a damaged store, and then prints what is lost (`snapshot save --skip-damaged`). The store's own counters
+ * cannot prove that nothing is lost: when its newest files are gone, older counters appear, and these agree with the remaining rows.
+ */
 export function withSalvagedStore(
   env: RealEnv,
   context: Context,
@@ -18,7 +26,9 @@ export function withSalvagedStore(
 ): Promise<void> {
   const { io } = context;
   const damages = new Set<string>();
-  const onDamage = (what: string): void => {
+  let hasUnreadRows = false;
+  const onDamage: OnDamage = (what, mayHideRows) => {
+    hasUnreadRows ||= mayHideRows;
     if (!damages.has(what)) log(io, 'warn', 'found damage', { error: what });
     damages.add(what);
   };
@@ -28,19 +38,34 @@ export function withSalvagedStore(
       counted = checkedCounters(rows);
     } catch (err) {
       if (!(err instanceof BackendError) || err.code === 'ERR_FORMAT') throw err;
-      onDamage(err.message);
+      onDamage(err.message, true);
     }
     const applied = counted?.index ?? Number.POSITIVE_INFINITY;
     const saved = salvage(rows, readCheckpointBlocks(env.disk, dirname(dir), basename(dir), applied));
     const { index = 0, term = 0 } = counted ?? {};
     await work(readOnlyStore(saved.rows, { ...saved, index, term }, env.timers));
     const lines = lossesOf(saved);
-    const missing = (counted?.rowCount ?? 0) - saved.foundRows;
-    if (counted === null) lines.push('Rows may be missing that cannot be named: the store has lost count of them');
-    else if (missing > 0) lines.push(`Rows that are missing from the store's files, named above or not: ${missing}`);
+    const missing = counted === null ? 0 : counted.rowCount - saved.foundRows;
+    if (missing > 0) lines.push(`Rows that are missing from the store's files, named above or not: ${missing}`);
+    // The count proves nothing here, since a file that is lost may have replaced rows, or deleted as many as it has added.
+    if (hasUnreadRows || missing < 0) lines.push(CANNOT_TELL_ROWS);
+    if (counted !== null) lines.push(...lossesAtEnd(env, dataDir, index, saved.lastRevision));
     io.out(lines.length === 0 ? 'Nothing was lost\n' : `${lines.join('\n')}\n`);
-    io.err('The log was not read. If the member has crashed, its last second of writes may be missing.\n');
   });
+}
+
+/** Compares the store's applied index with the end of the WAL. */
+function lossesAtEnd({ disk }: RealEnv, dataDir: string, applied: number, revision: number): string[] {
+  try {
+    const dir = logFolder({ dataDir, walDir: readNote(disk, dataDir, 'wal.path') ?? '' });
+    const last = provenLastIndex(disk, dir, markFile(dataDir));
+    if (last <= applied) return [];
+    return [
+      `Lost any writes after revision ${revision}: the store ends at entry ${applied}, and the WAL at entry ${last}`,
+    ];
+  } catch (err) {
+    return [`Cannot tell whether writes after revision ${revision} are lost: ${(err as Error).message}`];
+  }
 }
 
 function lossesOf({ lostWrites, gaps, lostRows }: Salvage): string[] {

@@ -3,7 +3,7 @@ export * from '../server/backup/index.js';
 export { inspect } from '../server/data-dir/inspect.js';
 export { readNote } from '../server/data-dir/markers.js';
 export { ownPaths } from '../server/data-dir/own-files.js';
-export { lockFile, logFolder, storeFolder } from '../server/data-dir/paths.js';
+export { lockFile, logFolder, markFile, storeFolder } from '../server/data-dir/paths.js';
 export {
   COPIES_HAVE_NO_KEYS,
   isMarker,

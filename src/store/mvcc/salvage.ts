@@ -28,6 +28,8 @@ export interface Salvage {
   readonly rows: StoredRows;
   /** Number of rows in the store's files, intact or not. */
   readonly foundRows: number;
+  /** Highest revision of which a row is left, or that was compacted. */
+  readonly lastRevision: number;
   readonly rowCount: number;
   readonly sizeInUse: number;
   readonly lostWrites: readonly LostWrite[];
@@ -94,6 +96,7 @@ export function salvage(stored: StoredRows, checkpoint: Iterable<Buffer>): Salva
         deletions.filter(([key]) => key.compare(gte) >= 0 && key.compare(lt) < 0),
       ),
     ...totals,
+    lastRevision: last,
     lostWrites: writes.map((write) => ({ revision: write.main, key: write.key, isSuperseded: !isNewest(write) })),
     gaps,
     lostRows,

@@ -1,6 +1,6 @@
 // @module-tag extended
 /** keelutl on the data directory of a real member: intact, damaged, or copied while the member ran. */
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
@@ -47,10 +47,7 @@ test('commands that only read write nothing into the data directory', async () =
   await fill();
   const before = stamps(path('a'));
   expect((await save()).code).toBe(0);
-  expect(await save('--skip-damaged')).toMatchObject({
-    out: expect.stringContaining('Nothing was lost'),
-    err: expect.stringContaining('its last second of writes may be missing'),
-  });
+  expect((await save('--skip-damaged')).out).toContain('Nothing was lost');
   const hash = await runKeelutl(['hashkv', path('a')]);
   expect(hash.out).toBe((await runKeelutl(['hashkv', path('s.db')])).out);
   expect((await runKeelutl(['migrate', '--data-dir', path('a'), '--target-version', '3.7'])).code).toBe(0);
@@ -102,6 +99,53 @@ describe('snapshot save --skip-damaged', () => {
     writeFileSync(path('a/member/keel/KEEL'), 'nonsense');
     expect((await save('--skip-damaged')).out).toContain('Lost key "small" (revision 2)');
     expect(await restored()).toBe('last z once ONCE twice SECOND');
+  });
+
+  test('says from which revision on writes are lost when the store ends before the WAL', async () => {
+    await fill();
+    const member = await start('a');
+    await ctl(member, 'put', 'late', 'x');
+    await member.stop();
+    truncateSync(fileOf('.log'));
+    expect((await save('--skip-damaged')).out).toMatch(/\nLost any writes after revision 6: [^\n]+\n$/);
+    expect(await restored()).toBe('last z once ONCE small Qx7Zk twice SECOND');
+  });
+
+  test.each(['wal', 'wal.synced'])('says that it cannot tell what is lost without member/%s', async (name) => {
+    await fill();
+    rmSync(path('a/member', name), { recursive: true });
+    expect((await save('--skip-damaged')).out).toMatch(/\nCannot tell whether writes after revision 6 are lost: .+\n$/);
+    expect(await restored()).toBe('last z once ONCE small Qx7Zk twice SECOND');
+  });
+
+  test('says that it cannot tell what is lost when a missing table has only replaced rows', async () => {
+    for (const command of ['role add r', 'role grant-permission r read k', 'put k v']) {
+      const member = await start('a');
+      await ctl(member, ...command.split(' '));
+      await member.stop();
+    }
+    rmSync(fileOf('.ldb'));
+    expect((await save('--skip-damaged')).out).toMatch(/\nCannot tell all that is lost: .+\n$/);
+  });
+
+  test('saves the tables that a truncated MANIFEST no longer names', async () => {
+    await fill();
+    const member = await start('a');
+    const manifest = join(store(), readFileSync(join(store(), 'CURRENT'), 'latin1').trim());
+    const { size } = statSync(manifest);
+    await ctl(member, 'defrag');
+    await member.stop();
+    truncateSync(manifest, size);
+    expect((await save('--skip-damaged')).out).toContain('Cannot tell all that is lost');
+    expect(await restored()).toBe('last z once ONCE small Qx7Zk twice SECOND');
+  });
+
+  test('finds that nothing is lost in a restored directory that no member has opened', async () => {
+    await fill();
+    await save();
+    await runKeelutl(['snapshot', 'restore', path('s.db'), '--data-dir', path('b')]);
+    const { out } = await runKeelutl(['snapshot', 'save', path('again.db'), '--data-dir', path('b'), '--skip-damaged']);
+    expect(out).toContain('Nothing was lost');
   });
 });
 

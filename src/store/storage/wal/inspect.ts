@@ -12,7 +12,7 @@ import {
 import { WalError } from './errors.js';
 import { pathIn, segmentsAmong } from './format.js';
 import { readMark } from './mark.js';
-import { readLogWith } from './open.js';
+import { readLog, readLogWith } from './open.js';
 import { SegmentReader } from './segment-reader.js';
 
 /** The records of a log that tell who the members are. */
@@ -93,4 +93,15 @@ export function endOfEarlyCopy(disk: Disk, dir: string, markFile: string, applie
     if (err instanceof WalError) return null;
     throw err;
   }
+}
+
+/**
+ * Returns the index of the last entry that the member has saved. Reads only the last segment.
+ * @throws WalError unless the mark proves that the log's end is complete
+ */
+export function provenLastIndex(disk: Disk, dir: string, markFile: string): number {
+  const { replay, mark, uncertain } = readLog(disk, dir, { index: Number.MAX_SAFE_INTEGER, term: 0 }, 0, markFile);
+  if (mark === null) throw new WalError('ERR_WAL_ROT', 'the mark is missing or damaged', markFile);
+  if (uncertain) throw new WalError('ERR_WAL_ROT', 'an earlier start has found the end of the log damaged', dir);
+  return replay.lastIndex;
 }
