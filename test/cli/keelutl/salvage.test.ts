@@ -118,14 +118,16 @@ describe('snapshot save --skip-damaged', () => {
     expect(await restored()).toBe('last z once ONCE small Qx7Zk twice SECOND');
   });
 
-  test('says that it cannot tell what is lost when a missing table has only replaced rows', async () => {
-    for (const command of ['role add r', 'role grant-permission r read k', 'put k v']) {
+  test('says that it cannot tell what is lost when an unreadable block has only replaced rows', async () => {
+    // A role of this size ends a block of the table, so the second role has a block to itself.
+    const grant = (role: string, marker: string) => `role grant-permission ${role} read ${marker.padEnd(20_000, '.')}`;
+    for (const commands of [['role add a', 'role add b'], [grant('a', 'Wv3Jp'), grant('b', 'Qx7Zk')], ['put k v']]) {
       const member = await start('a');
-      await ctl(member, ...command.split(' '));
+      for (const command of commands) await ctl(member, ...command.split(' '));
       await member.stop();
     }
-    rmSync(fileOf('.ldb'));
-    expect((await save('--skip-damaged')).out).toMatch(/\nCannot tell all that is lost: .+\n$/);
+    damage(fileOf('.ldb'), 'Qx7Zk', (bytes, at) => bytes.fill(0xff, at, at + 100));
+    expect((await save('--skip-damaged')).out).toMatch(/\nServer version .+\nCannot tell all that is lost: .+\n$/);
   });
 
   test('saves the tables that a truncated MANIFEST no longer names', async () => {

@@ -86,14 +86,14 @@ class Writer {
   async writeSome(): Promise<void> {
     const rng = this.#rng;
     // Such changes replace rows, so their loss changes neither the number of rows nor the revision.
-    if (this.acknowledged.roles.size > 0 && rng.chance(3, 10)) return this.#changeRole();
+    for (let left = rng.below(6); left > 0; left--) await this.#changeRole();
+    if (this.acknowledged.writes.length > 0 && rng.chance(3, 10)) return;
     for (let left = 20 + rng.below(40); left > 0; left--) {
       const dice = rng.below(100);
       if (dice < 60) await this.#put([this.#key()], rng.pick([10, 300, 3000]));
       else if (dice < 70) await this.#put([...new Set(Array.from({ length: 20 }, () => this.#key()))], 200);
       else if (dice < 82) await this.#delete(this.#key());
-      else if (dice < 90) await this.#changeLease();
-      else if (dice < 96) await this.#changeRole();
+      else if (dice < 95) await this.#changeLease();
       else if (dice < 99) await this.#compact();
       else await this.#post('maintenance/defragment', {});
     }
@@ -131,8 +131,10 @@ class Writer {
 
   async #changeRole(): Promise<void> {
     const { roles } = this.acknowledged;
-    const name = `role${this.#rng.below(2)}`;
-    const [before, key] = [roles.get(name), `readable${++this.#lastId}`];
+    const name = `role${this.#rng.below(3)}`;
+    // A large role can have a block of a table to itself.
+    const key = `readable${++this.#lastId}`.padEnd(this.#rng.pick([0, 20_000, 20_000]), '.');
+    const before = roles.get(name);
     if (before === undefined) await this.#post('auth/role/add', { name });
     else await this.#post('auth/role/revoke', { role: name, key: base64(before) });
     await this.#post('auth/role/grant', { name, perm: { permType: 'READ', key: base64(key) } });
