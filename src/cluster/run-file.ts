@@ -65,7 +65,6 @@ function entriesOf(folder: string): string[] {
 export class OwnRunFile {
   readonly #path: string;
   readonly #fd: number;
-  readonly #directoryId: string | undefined;
 
   /** @throws Error if a cluster is running in the directory */
   static async create(dataDir: string, run: RunFile): Promise<OwnRunFile> {
@@ -83,7 +82,6 @@ export class OwnRunFile {
 
   private constructor(path: string, run: RunFile) {
     this.#path = path;
-    this.#directoryId = run.directoryId;
     this.#fd = openSync(path, 'wx', 0o600);
     try {
       // An empty file, which a full disk or a power cut could leave, would block the next start.
@@ -104,12 +102,6 @@ export class OwnRunFile {
 
   get isInPlace(): boolean {
     return idAt(this.#path) === idOf(fstatSync(this.#fd, { bigint: true }));
-  }
-
-  /** Whether another directory now has the path of the data directory. */
-  get isDirectoryReplaced(): boolean {
-    const id = idAt(dirname(this.#path));
-    return id !== '' && id !== this.#directoryId;
   }
 
   /** After a move or a deletion, the file at the old path may be that of another cluster, and stays. */

@@ -106,10 +106,7 @@ export class Supervisor {
     this.#admitted = old.length > 0 ? this.#admitOthers(old) : Promise.resolve(members);
     this.#lastChange = this.#admitted;
     this.#watch();
-    this.#runFileTimer = setInterval(() => {
-      this.#killIfReplaced();
-      this.#stopIfDeleted();
-    }, RUN_FILE_POLL_MS).unref();
+    this.#runFileTimer = setInterval(() => this.#stopIfDeleted(), RUN_FILE_POLL_MS).unref();
     return true;
   }
 
@@ -186,18 +183,6 @@ export class Supervisor {
     write(`keel: ${name} failed to start: ${reason}. Stopping the others`);
     this.#failed = true;
     void this.stop();
-  }
-
-  /** Members create and delete files by their paths, so they would damage both directories. A clean stop writes too. */
-  #killIfReplaced(): void {
-    if (!this.#runFile?.isDirectoryReplaced) return;
-    const { dataDir, members } = this.#members.config;
-    for (const { name } of members) {
-      const { process } = this.#members.get(name);
-      if (process.state === 'down') continue;
-      this.#options.write(`keel: ${dataDir} is now another directory, so ${name} is killed before it writes there`);
-      void process.kill();
-    }
   }
 
   /** Without the run file, no command could reach the cluster any more. */

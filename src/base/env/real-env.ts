@@ -2,7 +2,8 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
+import type { Clock, Env, IoError, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
+import { ERR_PATH_LOST } from '../util/interfaces/env.js';
 import type { Logger } from '../util/interfaces/log.js';
 import type { ObjectStore, ObjectStoreOptions } from '../util/interfaces/object-store.js';
 import type { Packer } from '../util/interfaces/packer.js';
@@ -28,6 +29,8 @@ export interface RealEnvOptions {
   readonly level?: Partial<LevelOptions>;
   /** Default: whether KEEL_TEST_LOSSY_DISK is 1. */
   readonly lossyDisk?: boolean;
+  /** Turns the disk's guard on, as a member needs it. Default: false. */
+  readonly guardsPaths?: boolean;
   /** Seed of `rng`. Default: random. */
   readonly seed?: number;
 }
@@ -88,10 +91,11 @@ export class RealEnv implements Env {
       tokenSigner: makeTokenSigner,
     };
     this.rng = new Rng(options.seed ?? randomInt(2 ** 48 - 1));
-    this.disk = new RealDisk(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk });
+    const { lossyDisk, guardsPaths = false } = options;
+    this.disk = new RealDisk({ guardsPaths, ...(lossyDisk === undefined ? {} : { lossy: lossyDisk }) });
     const log = options.log ?? new JsonLogger();
     this.log = log;
-    this.stores = new LevelStores(options.level, log);
+    this.stores = new LevelStores(options.level, log, this.disk.guard);
     if (options.lossyDisk ?? process.env.KEEL_TEST_LOSSY_DISK === '1')
       log.warn(
         'KEEL_TEST_LOSSY_DISK is set: this is a test, and a killed process loses what it has not synced; unset it',
@@ -105,7 +109,9 @@ export class RealEnv implements Env {
   }
 
   fatal(err: Error): void {
-    this.#fatal(err);
+    // A lost path often shows first as another error, such as a missing file. Only the loss is reported then, and only once.
+    const loss = this.disk.guard.check();
+    if (loss === null || err === loss) this.#fatal(err);
   }
 
   /** Ends the threads and timers, and releases reserved ports. The caller closes its files, stores and listeners before. */
@@ -116,6 +122,13 @@ export class RealEnv implements Env {
     };
     this.#bcrypt.close(() => this.net.release(() => this.disk.stop(closed)));
   }
+}
+
+/** Returns the `fatal` of a server, which outlives a lost path. Its supervisor would otherwise start an empty member at that path. */
+export function exitUnlessPathIsLost(log: Logger): (err: Error) => void {
+  return (err) => {
+    if ((err as IoError).code !== ERR_PATH_LOST) exitWith(err, log);
+  };
 }
 
 /** Ends the process. The reason always reaches stderr, since a program's logger may drop it, buffer it, or throw. */

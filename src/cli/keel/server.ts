@@ -1,4 +1,5 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
+import { exitUnlessPathIsLost } from '../../base/env/real-env.js';
 import { prefetch } from '../../base/env/reread/file-reader.js';
 import { requireNode } from '../../base/release/node-version.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
@@ -139,7 +140,13 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const followBudgetOf = sizeHeapFor(config.member);
     const { file } = parsed;
-    const options = { ...optionsOf(config), logger, ...(file && { rereadOptions: () => rereadOptions(file) }) };
+    const onFatal = exitUnlessPathIsLost(logger);
+    const options = {
+      ...optionsOf(config),
+      logger,
+      onFatal,
+      ...(file && { rereadOptions: () => rereadOptions(file) }),
+    };
     // With --members-file a removed member starts again, and joins once it is listed.
     do {
       const member = await start(options);

@@ -78,6 +78,7 @@ const REFUSED_UNPROPOSED = new Set([
   NOT_FOR_LEARNERS,
   'raft proposal dropped',
   'keel: this member has diverged from the majority; use another member',
+  'keel: this member has lost its data directory; use another member',
 ]);
 
 /** Whether a reachable member cannot serve now, as a learner or one without a leader. Others are then preferred. */

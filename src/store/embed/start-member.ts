@@ -115,6 +115,7 @@ export async function startMemberOn(
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
   const env = makeEnv({
+    guardsPaths: true,
     level: {
       writeBufferSize: Math.min(buffer, randomInt(MEMTABLE_BYTES_MIN, MEMTABLE_BYTES_MAX)),
       cacheSize: Math.min(buffer, BLOCK_CACHE_BYTES_MAX),
@@ -294,7 +295,8 @@ class Running implements RunningMember {
     // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
     const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
     this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
-    const lobby = new Lobby(site, this.#router.failed, () => member.withholdsVote || member.isDiverged);
+    const knowsWhyNotReady = (): boolean => member.withholdsVote || member.isDiverged || member.hasLostPath;
+    const lobby = new Lobby(site, this.#router.failed, knowsWhyNotReady);
     const windows = new SocketWindows(clients, process.platform === 'linux' ? readSendQueues : null);
     const http1 = httpServerOf(lobby, undefined, this.#router.failed, windows);
     tlsWait.onWaiting = () => {};

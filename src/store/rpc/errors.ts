@@ -172,6 +172,8 @@ export const RPC_STATUS = {
   sentAway: { code: Code.UNAVAILABLE, message: 'there is no connection available' },
   /** Keel's client repeats even a write after this text. */
   diverged: { code: Code.UNAVAILABLE, message: 'keel: this member has diverged from the majority; use another member' },
+  /** Keel's client repeats even a write after this text. */
+  pathLost: { code: Code.UNAVAILABLE, message: 'keel: this member has lost its data directory; use another member' },
   unknownHealthService: { code: Code.NOT_FOUND, message: 'unknown service' },
 } as const;
 

@@ -116,6 +116,7 @@ export class Router implements StreamContext {
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
     member.onDiverged = () => this.#endStreams(RPC_STATUS.diverged);
+    member.onPathLost = () => this.#endStreams(RPC_STATUS.pathLost);
     const built = [
       kvRoutes,
       watchRoutes,
@@ -175,7 +176,7 @@ export class Router implements StreamContext {
       const { learner } = route;
       const forLearner = learner === true || (learner !== false && learner(request));
       const refused =
-        this.#divergedStatus(route.rpc, call, request) ?? this.#refusal(call, this.clientVersions.unary, forLearner);
+        this.#outOfService(route.rpc, call, request) ?? this.#refusal(call, this.clientVersions.unary, forLearner);
       if (refused !== null) call.refuse(refused);
       else if (this.#failover?.isCutOff) this.#runOrSendAway(this.#failover, route, request, call);
       else this.#run(route, request, call);
@@ -219,7 +220,7 @@ export class Router implements StreamContext {
       call.trace = trace;
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
-        : (this.#divergedStatus(route.rpc, call) ?? this.#refusal(call, this.clientVersions.stream, route.learner));
+        : (this.#outOfService(route.rpc, call) ?? this.#refusal(call, this.clientVersions.stream, route.learner));
       const admit = (): void => {
         if (this.limiter.limitCount === 0) this.#open(route, call, trace);
         else this.limiter.admitStream(route, call, () => this.#open(route, call, trace));
@@ -262,12 +263,14 @@ export class Router implements StreamContext {
     return TopResponse.encode({ ...report, members: [TopMember.make({ limits: this.limiter.table.list() })] });
   }
 
-  /** A member that has diverged serves only gRPC's health service, which liveness probes use. */
-  #divergedStatus(rpc: Rpc, call: UnaryCall | StreamCall, request?: unknown): Status | null {
-    if (!this.#member.isDiverged || rpc.service === Health.Check.service) return null;
+  /** A member that has diverged or has lost a path serves only gRPC's health service, which liveness probes use. */
+  #outOfService(rpc: Rpc, call: UnaryCall | StreamCall, request?: unknown): Status | null {
+    const { isDiverged, hasLostPath } = this.#member;
+    if (!(isDiverged || hasLostPath) || rpc.service === Health.Check.service) return null;
     // Go's client repeats a read at its next endpoint after any UNAVAILABLE, but a write only after one text.
     const isWrite = request !== undefined && rpc.path !== KV.Range.path && needsLeader(rpc, request);
-    return isWrite && this.#failover !== null && retriesElsewhere(call) ? RPC_STATUS.sentAway : RPC_STATUS.diverged;
+    if (isWrite && this.#failover !== null && retriesElsewhere(call)) return RPC_STATUS.sentAway;
+    return hasLostPath ? RPC_STATUS.pathLost : RPC_STATUS.diverged;
   }
 
   #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {

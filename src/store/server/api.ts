@@ -26,6 +26,8 @@ export interface MemberApi {
   readonly isLearner: boolean;
   /** Whether the member's state has differed from the majority's, and has not agreed since. It must serve no client then. */
   readonly isDiverged?: boolean;
+  /** Whether the member has stopped working, because its data directory or a part of it was deleted, moved or replaced. */
+  readonly hasLostPath?: boolean;
   /** Whether the member gives no vote, because its log has lost entries and no leader has caught it up yet. */
   readonly withholdsVote?: boolean;
   /** Whether an etcd is a member, and DNS caches may still have this pod's former address. Undefined without --stateful-set. */
@@ -101,6 +103,8 @@ export interface MemberApi {
   onLeaseEnded: ((id: bigint, result: LeaseEnd) => void) | null;
   /** Called when the member learns that its state differs. Set by the owner of the clients' streams. */
   onDiverged?: (() => void) | null;
+  /** Called when `hasLostPath` has become true. Set by the owner of the clients' streams. */
+  onPathLost?: (() => void) | null;
 }
 
 /** The effect of a lease's end on the store. */

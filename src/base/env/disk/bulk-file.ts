@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { withFile } from '../../util/files/system-error.js';
 import type { BulkFile, SyncCallback } from '../../util/interfaces/env.js';
 import { syncFolderLater } from './open-folder.js';
+import type { RealPathGuard } from './path-guard.js';
 import { timePoolWork } from './pool-timer.js';
 
 const [writev, fdatasync] = [promisify(fs.writev), promisify(fs.fdatasync)];
@@ -11,10 +12,12 @@ const [writev, fdatasync] = [promisify(fs.writev), promisify(fs.fdatasync)];
 /** A BulkFile of the real disk. Its calls run in libuv's pool, and so do not hold up the log's. */
 export class RealBulkFile implements BulkFile {
   readonly #path: string;
+  readonly #guard: RealPathGuard;
   #fd = -1;
 
-  constructor(path: string) {
+  constructor(path: string, guard: RealPathGuard) {
     this.#path = path;
+    this.#guard = guard;
   }
 
   append(offset: number, chunks: readonly Buffer[], cb: SyncCallback): void {
@@ -26,7 +29,8 @@ export class RealBulkFile implements BulkFile {
 
   /** @returns the ms of the sync */
   async #append(offset: number, chunks: readonly Buffer[]): Promise<number> {
-    if (this.#fd < 0) this.#fd = await promisify(fs.open)(this.#path, 'wx+', 0o600);
+    if (this.#fd < 0) this.#fd = await promisify(fs.open)(await this.#guard.whenWritable(this.#path), 'wx+', 0o600);
+    if (this.#guard.rejection !== null) throw this.#guard.rejection;
     for (let rest = chunks, at = offset; rest.length > 0; ) {
       // A short write is repeated, and then fails with its reason, such as ENOSPC.
       const { bytesWritten } = await writev(this.#fd, rest, at);
@@ -41,7 +45,7 @@ export class RealBulkFile implements BulkFile {
     await fdatasync(this.#fd).finally(() => {
       syncMs = timeOfSync();
     });
-    if (offset === 0) await syncFolderLater(dirname(this.#path));
+    if (offset === 0) await syncFolderLater(this.#guard.real(dirname(this.#path)));
     return syncMs;
   }
 
@@ -53,7 +57,7 @@ export class RealBulkFile implements BulkFile {
         else cb(null, at + count);
       });
     try {
-      if (this.#fd < 0) this.#fd = fs.openSync(this.#path, 'r');
+      if (this.#fd < 0) this.#fd = fs.openSync(this.#guard.real(this.#path), 'r');
     } catch (err) {
       return process.nextTick(cb, withFile(err as Error, this.#path), 0);
     }

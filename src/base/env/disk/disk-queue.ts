@@ -6,8 +6,23 @@ import type { SyncCallback } from '../../util/interfaces/env.js';
 import { startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { DiskReport, DiskShared } from './disk-runner.js';
-import { DELAY, diskRunner, HEAD, OP_STOP, OP_WRITE, SLOT_COUNT, SLOT_WIDTH, TAIL, WANT } from './disk-runner.js';
+import {
+  DELAY,
+  diskRunner,
+  HEAD,
+  OP_COMPARE,
+  OP_FLUSHED,
+  OP_STOP,
+  OP_WRITE,
+  REJECT,
+  SLOT_COUNT,
+  SLOT_WIDTH,
+  TAIL,
+  WANT,
+} from './disk-runner.js';
 import { diskWorker } from './disk-worker.js';
+import type { PinnedPath } from './pinned-path.js';
+import { findLostPath } from './pinned-path.js';
 
 /** Bytes of the shared data ring. */
 const DATA_BYTES = 1 << 20;
@@ -33,6 +48,8 @@ interface Waiting {
  * the main thread.
  */
 export class DiskQueue {
+  /** Called when `comparePaths` has found a lost path. */
+  onSuspicion: () => void = () => {};
   #worker: Worker | null = null;
   readonly #shared: DiskShared;
   readonly #data = Buffer.from(new SharedArrayBuffer(DATA_BYTES));
@@ -114,6 +131,18 @@ export class DiskQueue {
     if (Atomics.exchange(control, DELAY, delayMs) !== delayMs) Atomics.notify(control, DELAY);
   }
 
+  /** Compares pins with their paths. Without a callback, the worker wakes the main thread only if it finds a lost path. */
+  comparePaths(pins: readonly PinnedPath[], cb?: SyncCallback): void {
+    this.pushJson(OP_COMPARE, -1, pins);
+    if (cb !== undefined) this.push(OP_FLUSHED, -1, 0, 0, null, cb);
+    this.publish();
+  }
+
+  /** Fails every change that has not begun, including those that are queued. */
+  rejectWrites(): void {
+    Atomics.store(this.#shared.control, REJECT, 1);
+  }
+
   /** Ends the worker after all queued operations. */
   stop(cb: () => void): void {
     const wasNeverUsed = this.#worker === null && this.#tail === 0;
@@ -134,7 +163,7 @@ export class DiskQueue {
   }
 
   #start(): Worker {
-    const worker = startThread(threadProgram(diskWorker, diskRunner, fileNames), {
+    const worker = startThread(threadProgram(diskWorker, diskRunner, fileNames, findLostPath), {
       workerData: this.#shared,
       trackUnmanagedFds: false,
       resourceLimits: { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },
@@ -220,7 +249,9 @@ export class DiskQueue {
   }
 
   #complete(report: DiskReport): void {
-    if (typeof report === 'number' && report < 0) {
+    if (report === 'suspicion') {
+      this.onSuspicion();
+    } else if (typeof report === 'number' && report < 0) {
       this.#callBack(null, -report);
     } else if (typeof report === 'number') {
       for (let i = 0; i < report; i++) this.#callBack(null);

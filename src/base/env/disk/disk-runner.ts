@@ -1,6 +1,7 @@
 import type * as Fs from 'node:fs';
 import type { FileNames } from '../../util/files/file-names.js';
 import type { ErrorFields } from '../../util/files/system-error.js';
+import type { PinnedPath } from './pinned-path.js';
 
 /**
  * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,
@@ -10,6 +11,7 @@ import type { ErrorFields } from '../../util/files/system-error.js';
  *   control[HEAD]     operations run                      written by the worker
  *   control[WANT]     1: main has more operations, and waits for a report when there is room
  *   control[DELAY]    ms that each fdatasync takes longer, as a fault     written by main
+ *   control[REJECT]   1: every further change fails       written by main
  *
  *   slot: op | file descriptor | a | b | position in data | bytes of data
  */
@@ -24,8 +26,9 @@ export interface DiskShared {
 /**
  * Number of operations with a callback that succeeded (0: there is room again), or the failure of one. A negative number
  * stands for one sync that succeeded, and is minus the ms of its fdatasync: numbers cross threads faster than objects.
+ * 'suspicion' says that an OP_COMPARE has found a lost path, and belongs to no callback.
  */
-export type DiskReport = number | DiskFailure;
+export type DiskReport = number | DiskFailure | 'suspicion';
 export interface DiskFailure {
   readonly error: ErrorFields;
   /** The file or folder on which the call has failed. */
@@ -36,6 +39,7 @@ export const TAIL = 0;
 export const HEAD = 1;
 export const WANT = 2;
 export const DELAY = 3;
+export const REJECT = 4;
 export const SLOT_COUNT = 512;
 export const SLOT_WIDTH = 6;
 
@@ -49,7 +53,7 @@ export const OP_TRUNCATE = 3;
 export const OP_SYNC = 4;
 /** Has a callback. */
 export const OP_FLUSHED = 5;
-/** data = JSON of [from, to] */
+/** data = JSON of [from, to, the pins above them]. A lost pin fails the file. */
 export const OP_RENAME = 6;
 /** data = JSON of the directory */
 export const OP_SYNC_DIR = 7;
@@ -58,6 +62,8 @@ export const OP_CLOSE = 8;
 /** a = the other file */
 export const OP_AFTER = 9;
 export const OP_STOP = 10;
+/** data = JSON of pins */
+export const OP_COMPARE = 11;
 
 export interface DiskRunner {
   /** Runs the operation with this number. @returns false for OP_STOP */
@@ -72,7 +78,12 @@ export interface DiskRunner {
  *
  * The worker gets this function as source text: it may use nothing from outside but types.
  */
-export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, data, lossy }: DiskShared): DiskRunner {
+export function diskRunner(
+  fs: typeof Fs,
+  names: FileNames,
+  { control, slots, data, lossy }: DiskShared,
+  findLost: (pins: readonly PinnedPath[]) => string | null,
+): DiskRunner {
   const slotCount = slots.length / 6;
   const paths = new Map<number, string>();
   /** First error of each open file that has one. */
@@ -100,6 +111,7 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
   const guarded = (fd: number, body: () => void, folder?: string): void => {
     if (failures.has(fd)) return;
     try {
+      if (Atomics.load(control, 4) === 1) throw new Error('the member has lost a path, and writes nothing more');
       body();
     } catch (err) {
       const error = { code: 'EIO', ...(err as ErrorFields), message: String((err as Error).message) };
@@ -171,8 +183,12 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
         report(fd);
         return true;
       case 6: {
-        const [from, to] = json(start, length) as [string, string];
-        guarded(fd, () => names.rename(from, to));
+        const [from, to, pins] = json(start, length) as [string, string, PinnedPath[]];
+        guarded(fd, () => {
+          const lost = findLost(pins);
+          if (lost !== null) throw new Error(lost);
+          names.rename(from, to);
+        });
         paths.set(fd, to);
         return true;
       }
@@ -190,6 +206,9 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
         return true;
       case 9:
         if (failures.has(a) && !failures.has(fd)) failures.set(fd, failures.get(a)!);
+        return true;
+      case 11:
+        if (findLost(json(start, length) as PinnedPath[]) !== null) reports.push('suspicion');
         return true;
       default:
         return false;

@@ -2,6 +2,7 @@ import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
 import type { fileNames } from '../../util/files/file-names.js';
 import type { DiskShared, diskRunner } from './disk-runner.js';
+import type { findLostPath } from './pinned-path.js';
 
 /**
  * Program of a disk's worker: a thread of its own, so that other work in libuv's pool does not delay a WAL write. Started from
@@ -12,13 +13,14 @@ export function diskWorker(
   load: (name: string) => unknown,
   makeRunner: typeof diskRunner,
   makeNames: typeof fileNames,
+  findLost: typeof findLostPath,
 ): void {
   const threads = load('node:worker_threads') as typeof Threads;
   const shared = threads.workerData as DiskShared;
   const { control } = shared;
   const port = threads.parentPort as Threads.MessagePort;
   const fs = load('node:fs') as typeof Fs;
-  const runner = makeRunner(fs, makeNames(fs), shared);
+  const runner = makeRunner(fs, makeNames(fs), shared, (pins) => findLost(fs, pins));
 
   let head = 0;
   let running = true;

@@ -29,7 +29,8 @@ import { usesTrick } from '../../util/runtime/tricks.js';
 import { lockFile, secureLevelLock } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
 import { chainedBatch, listedBatch } from './level-batch.js';
-import { OpenFolder, syncFolderLater } from './open-folder.js';
+import { OpenFolder, syncFolderLater, withUsualPaths } from './open-folder.js';
+import type { RealPathGuard } from './path-guard.js';
 import { timePoolWork } from './pool-timer.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */
@@ -73,9 +74,11 @@ type Level = ClassicLevel<Buffer, Buffer>;
 export class LevelStores implements KvStores {
   readonly #options: LevelOptions;
   readonly #log: Logger;
+  readonly #guard: RealPathGuard | undefined;
 
-  constructor(options: Partial<LevelOptions> = {}, log: Logger = nullLogger) {
+  constructor(options: Partial<LevelOptions> = {}, log: Logger = nullLogger, guard?: RealPathGuard) {
     this.#log = log;
+    this.#guard = guard;
     this.#options = { ...LEVEL_DEFAULTS, ...options };
   }
 
@@ -86,7 +89,8 @@ export class LevelStores implements KvStores {
     );
   }
 
-  async #open(dir: string, { create, rewind }: KvOpenOptions): Promise<LevelStore> {
+  async #open(path: string, { create, rewind }: KvOpenOptions): Promise<LevelStore> {
+    const dir = this.#guard?.writable(path) ?? path;
     if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
     const releaseMaps = await holdMaps(dirname(dir), this.#log);
     try {
@@ -95,6 +99,8 @@ export class LevelStores implements KvStores {
       try {
         if (create) forgetUnfinishedStore(dir);
         if (usesTrick('level-check')) await verifyTables(dir);
+        // Check again, since the verification of a large store takes seconds.
+        this.#guard?.writable(path);
         if (rewind !== undefined) rewindLogs(dir, rewind);
       } finally {
         unlock();
@@ -108,7 +114,10 @@ export class LevelStores implements KvStores {
 
   async #openChecked(dir: string, create: boolean, releaseMaps: () => Promise<void>): Promise<LevelStore> {
     const o = this.#options;
-    const db: Level = new ClassicLevel<Buffer, Buffer>(dir, {
+    // LevelDB's own thread creates and deletes files by path, and asks no guard. So it gets a path that follows the directory.
+    let folder = this.#guard?.isOn && usesTrick('level-fd') && fs.existsSync(dir) ? new OpenFolder(dir) : undefined;
+    const location = folder?.lastingPath ?? dir;
+    const db: Level = new ClassicLevel<Buffer, Buffer>(location, {
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
       createIfMissing: create,
@@ -119,19 +128,21 @@ export class LevelStores implements KvStores {
       maxFileSize: o.maxFileSize,
       blockSize: o.blockSize,
     });
-    await db.open();
-    let folder: OpenFolder | undefined;
     let unlock = (): void => {};
     try {
-      unlock = secureLevelLock(dir);
-      folder = new OpenFolder(dir);
+      await db.open();
+      unlock = secureLevelLock(location);
+      folder ??= new OpenFolder(dir);
       // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
       if (create) await syncFolderLater(dirname(dir));
       await syncFolderLater(dir);
-      return new LevelStore(db, folder, () => releaseMaps().finally(unlock), o);
+      // LevelDB replaces CURRENT only when it opens a store. Unlike the directory, that file also shows when the directory is emptied.
+      const unpin = this.#guard?.pin(`${dir}/CURRENT`);
+      return new LevelStore(db, folder, () => releaseMaps().finally(unlock).finally(unpin), o, this.#guard);
     } catch (err) {
-      folder?.close();
+      innermost(err).message = withUsualPaths(innermost(err).message);
       await db.close().finally(unlock);
+      folder?.close();
       throw err;
     }
   }
@@ -142,6 +153,7 @@ class LevelStore implements KvStore {
   readonly #folder: OpenFolder;
   readonly #release: () => Promise<void>;
   readonly #options: LevelOptions;
+  readonly #guard: RealPathGuard | undefined;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
   readonly #uncached = Object.freeze({ ...this.#key, fillCache: false });
@@ -155,8 +167,15 @@ class LevelStore implements KvStore {
   #children = 0;
   #closeNow: (() => void) | null = null;
 
-  constructor(db: Level, folder: OpenFolder, release: () => Promise<void>, options: LevelOptions) {
+  constructor(
+    db: Level,
+    folder: OpenFolder,
+    release: () => Promise<void>,
+    options: LevelOptions,
+    guard?: RealPathGuard,
+  ) {
     this.#db = db;
+    this.#guard = guard;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
     this.#folder = folder;
     this.#release = release;
@@ -202,10 +221,13 @@ class LevelStore implements KvStore {
 
   async #write(write: (options: { sync: boolean }) => Promise<void>, sync: boolean, cb: SyncCallback): Promise<void> {
     const timeOfWrite = timePoolWork();
-    const failure = await (this.#tornLog === null ? write({ sync }) : Promise.reject(this.#tornLog)).then(
-      () => null,
-      (err: unknown) => err,
-    );
+    const failure =
+      this.#guard?.rejection ??
+      this.#tornLog ??
+      (await write({ sync }).then(
+        () => null,
+        (err: unknown) => err,
+      ));
     const writeMs = timeOfWrite();
     if (failure !== null || !sync) return later(() => this.#written(failure, writeMs, cb));
     // LevelDB starts a new log without an fsync of the folder until the next change of the MANIFEST. After a power cut the file
@@ -284,6 +306,8 @@ class LevelStore implements KvStore {
   }
 
   compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void {
+    const rejection = this.#guard?.rejection;
+    if (rejection) return later(() => cb(rejection));
     this.#children++;
     (options?.isThorough === true ? this.#compactAll(gte, lt) : this.#compact(gte, lt)).then(
       () => later(() => this.#compacted(null, cb)),
@@ -372,7 +396,7 @@ const SHORT_READ = /truncated block read/;
 
 function ioError(err: unknown, doing: string): IoError {
   const inner = innermost(err);
-  const message = inner.message;
+  const message = withUsualPaths(inner.message);
   let code = inner.code ?? 'EIO';
   if (code === 'LEVEL_LOCKED') code = 'ERR_LOCKED';
   else if (SHORT_READ.test(message)) code = 'EIO';

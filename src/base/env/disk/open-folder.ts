@@ -13,6 +13,12 @@ export class OpenFolder {
     this.#fd = onFile(dir, () => fileNames(fs).openFolder(dir));
   }
 
+  /** A path that leads to this directory wherever it is moved, until `close`. It is null on a system without Linux's /proc. */
+  get lastingPath(): string | null {
+    const path = `/proc/self/fd/${this.#fd}`;
+    return process.platform === 'linux' && fs.existsSync(`${path}/.`) ? path : null;
+  }
+
   sync(cb: IoCallback): void {
     if (this.#fd < 0) process.nextTick(cb, null);
     else fs.fsync(this.#fd, (err) => cb(withFile(err, this.#dir)));
@@ -21,6 +27,11 @@ export class OpenFolder {
   close(): void {
     if (this.#fd >= 0) fs.closeSync(this.#fd);
   }
+}
+
+/** Replaces each `lastingPath` in a message by the path that a user knows. Its directory must still be open. */
+export function withUsualPaths(message: string): string {
+  return message.replace(/\/proc\/self\/fd\/\d+/g, (path) => (fs.existsSync(path) ? fs.readlinkSync(path) : path));
 }
 
 export function syncFolderLater(dir: string): Promise<void> {

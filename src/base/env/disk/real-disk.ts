@@ -9,6 +9,7 @@ import type {
   DiskFile,
   FileIdentity,
   IoCallback,
+  IoError,
   LockMode,
   Unlock,
 } from '../../util/interfaces/env.js';
@@ -16,6 +17,7 @@ import { bytesOf, fileReader } from '../reread/file-reader.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { lockFile } from './file-lock.js';
+import { RealPathGuard } from './path-guard.js';
 import { RealFile } from './real-file.js';
 
 const names = fileNames(fs);
@@ -26,16 +28,20 @@ export interface RealDiskOptions {
    * names, nor writes to closed files. Default: whether KEEL_TEST_LOSSY_DISK is 1.
    */
   readonly lossy?: boolean;
+  /** Turns `guard` on, as a member needs it. Default: false. */
+  readonly guardsPaths?: boolean;
 }
 
 /** The machine's file system. Queued operations of all files share one DiskQueue, whose thread stop() ends. */
 export class RealDisk implements Disk {
+  readonly guard: RealPathGuard;
   readonly #queue: DiskQueue;
   readonly #lossy: boolean;
 
   constructor(options: RealDiskOptions = {}) {
     this.#lossy = options.lossy ?? process.env.KEEL_TEST_LOSSY_DISK === '1';
     this.#queue = new DiskQueue({ lossy: this.#lossy });
+    this.guard = new RealPathGuard(this.#queue, options.guardsPaths ?? false);
   }
 
   mkdirp(dir: string): void {
@@ -43,7 +49,7 @@ export class RealDisk implements Disk {
     if (this.isDirectory(dir)) return;
     if (dirname(dir) !== dir) this.mkdirp(dirname(dir));
     try {
-      fs.mkdirSync(dir, { mode: 0o700 });
+      fs.mkdirSync(this.guard.writable(dir), { mode: 0o700 });
     } catch (err) {
       // Another process may have created it.
       if (!this.isDirectory(dir)) throw withFile(err, dir);
@@ -52,7 +58,7 @@ export class RealDisk implements Disk {
 
   list(dir: string): string[] {
     try {
-      return fs.readdirSync(dir).sort();
+      return fs.readdirSync(this.guard.real(dir)).sort();
     } catch (err) {
       if ((err as NodeJS.ErrnoException).code === 'ENOENT') return [];
       throw withFile(err, dir);
@@ -60,20 +66,20 @@ export class RealDisk implements Disk {
   }
 
   size(path: string): number {
-    return statOf(path)?.size ?? -1;
+    return statOf(this.guard.real(path))?.size ?? -1;
   }
 
   identify(path: string): FileIdentity {
-    const { ino, birthtimeNs, dev } = onFile(path, () => fs.statSync(path, { bigint: true }));
+    const { ino, birthtimeNs, dev } = onFile(path, () => fs.statSync(this.guard.real(path), { bigint: true }));
     return { inode: String(ino), createdAt: birthtimeNs > 0n ? String(birthtimeNs) : '', mount: `${bootId()} ${dev}` };
   }
 
   isDirectory(path: string): boolean {
-    return statOf(path)?.isDirectory() ?? false;
+    return statOf(this.guard.real(path))?.isDirectory() ?? false;
   }
 
   read(path: string, offset: number, length: number): Buffer {
-    const fd = onFile(path, () => fs.openSync(path, 'r'));
+    const fd = onFile(path, () => fs.openSync(this.guard.real(path), 'r'));
     try {
       const buf = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset)));
       let at = 0;
@@ -91,42 +97,57 @@ export class RealDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    onFile(from, () => names.rename(from, to));
+    onFile(from, () => names.rename(this.guard.writable(from), this.guard.real(to)));
   }
 
   unlink(path: string): void {
-    onFile(path, () => fs.unlinkSync(path));
+    if (this.guard.check(path) === null) onFile(path, () => fs.unlinkSync(this.guard.real(path)));
   }
 
   discard(path: string, cb: IoCallback): void {
-    fs.unlink(path, (err) => cb(err?.code === 'ENOENT' ? null : withFile(err, path)));
+    this.#change(path, fs.promises.unlink, (err) => cb((err as IoError | null)?.code === 'ENOENT' ? null : err));
   }
 
   shorten(path: string, length: number, cb: IoCallback): void {
-    fs.truncate(path, length, (err) => cb(withFile(err, path)));
+    this.#change(path, (real) => fs.promises.truncate(real, length), cb);
+  }
+
+  #change(path: string, change: (real: string) => Promise<void>, cb: IoCallback): void {
+    this.guard
+      .whenWritable(path)
+      .then(change)
+      .then(
+        () => process.nextTick(cb, null),
+        (err) => process.nextTick(cb, withFile(err, path)),
+      );
   }
 
   removeTree(dir: string): void {
+    if (this.guard.check(dir) !== null) return;
     // Windows keeps a deleted file's name until its last reader has closed it.
     const maxRetries = process.platform === 'win32' ? 5 : 0;
-    onFile(dir, () => fs.rmSync(dir, { recursive: true, force: true, maxRetries }));
+    onFile(dir, () => fs.rmSync(this.guard.real(dir), { recursive: true, force: true, maxRetries }));
   }
 
   fsyncDir(dir: string): void {
-    onFile(dir, () => names.syncFolder(dir));
+    onFile(dir, () => names.syncFolder(this.guard.real(dir)));
   }
 
   open(path: string, options: { create: boolean }): DiskFile {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    return onFile(path, () => new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy));
+    const real = this.guard.writable(path);
+    return onFile(
+      path,
+      () => new RealFile(this.#queue, this.guard, fs.openSync(real, flags, 0o600), path, this.#lossy),
+    );
   }
 
   openBulk(path: string): BulkFile {
-    return new RealBulkFile(path);
+    return new RealBulkFile(path, this.guard);
   }
 
   free(dir: string): number {
-    let at = dir;
+    let at = this.guard.real(dir);
     while (!fs.existsSync(at) && dirname(at) !== at) at = dirname(at);
     const stat = onFile(at, () => fs.statfsSync(at));
     return stat.bavail * stat.bsize;
@@ -150,6 +171,7 @@ export class RealDisk implements Disk {
 
   /** Ends the worker thread after all queued operations. Close all files before. */
   stop(cb: () => void = () => {}): void {
+    this.guard.close();
     this.#queue.stop(cb);
   }
 }

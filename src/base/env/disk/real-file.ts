@@ -14,6 +14,7 @@ import {
   OP_SYNC_DIR,
   OP_TRUNCATE,
 } from './disk-runner.js';
+import type { RealPathGuard } from './path-guard.js';
 
 /** An operation kept until the sync of a lossy disk. `bytes` is null for a truncation to `offset`. */
 interface Held {
@@ -24,6 +25,7 @@ interface Held {
 /** A file of the real disk. */
 export class RealFile implements DiskFile {
   readonly #queue: DiskQueue;
+  readonly #guard: RealPathGuard;
   readonly #fd: number;
   readonly #lossy: boolean;
   #path: string;
@@ -33,8 +35,9 @@ export class RealFile implements DiskFile {
   /** Whether the queue has had an operation of this file. */
   #wasQueued = false;
 
-  constructor(queue: DiskQueue, fd: number, path: string, lossy: boolean) {
+  constructor(queue: DiskQueue, guard: RealPathGuard, fd: number, path: string, lossy: boolean) {
     this.#queue = queue;
+    this.#guard = guard;
     this.#fd = fd;
     this.#path = path;
     this.#lossy = lossy;
@@ -87,15 +90,16 @@ export class RealFile implements DiskFile {
     this.#ready();
     assert(dirname(to) === dirname(this.#path), () => `rename out of the directory: ${this.#path} to ${to}`);
     // Freeing a large file can take 100 ms. Kept open, a replaced one is freed in libuv's pool and not ahead of the log's writes.
-    const replaced = openIfPossible(to);
-    this.#queue.pushJson(OP_RENAME, this.#fd, [this.#path, to]);
+    const guard = this.#guard;
+    const replaced = openIfPossible(guard.real(to));
+    this.#queue.pushJson(OP_RENAME, this.#fd, [guard.real(this.#path), guard.real(to), guard.above(dirname(to))]);
     if (replaced >= 0) this.flushed(() => close(replaced, () => {}));
     this.#path = to;
   }
 
   syncDir(): void {
     this.#ready();
-    this.#queue.pushJson(OP_SYNC_DIR, this.#fd, dirname(this.#path));
+    this.#queue.pushJson(OP_SYNC_DIR, this.#fd, this.#guard.real(dirname(this.#path)));
   }
 
   after(other: DiskFile): void {

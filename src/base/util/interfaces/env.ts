@@ -100,6 +100,31 @@ export interface Disk {
    */
   lock(path: string, mode: LockMode): Unlock | null;
   identify?(path: string): FileIdentity;
+  /** Absent if nobody else can move or delete files, as in the simulator. */
+  readonly guard?: PathGuard;
+}
+
+/** The code of `PathGuard.loss`. */
+export const ERR_PATH_LOST = 'ERR_PATH_LOST';
+
+/** Releases a pin. Further calls do nothing. */
+export type Unpin = () => void;
+
+/**
+ * Notices when a pinned path no longer leads to the file or directory that was pinned. From then on the disk and the stores reject
+ * every write, and remove nothing. The disk asks the guard by itself before it creates, renames or removes a file.
+ */
+export interface PathGuard {
+  /** Names the lost path and the way out; null until a path is lost. */
+  readonly loss: IoError | null;
+  /** Called once, in a later turn than the one that has set `loss`. */
+  onLoss: (() => void) | null;
+  /** Pins what the path leads to now, and resolves its symbolic links for good. The disk's end releases all pins. */
+  pin(path: string): Unpin;
+  /** Compares the pins with their paths off the main thread. */
+  poll(): void;
+  /** Compares the pins with their paths at once. @returns `loss` */
+  check(): IoError | null;
 }
 
 /** Tells a file from its copies, as far as the system can. */

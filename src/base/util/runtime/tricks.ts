@@ -5,6 +5,7 @@ export const TRICKS = [
   'buffer-gc',
   'level-maps',
   'level-check',
+  'level-fd',
   'own-dns',
   'pod-net',
   'wasm-crc',

@@ -131,7 +131,8 @@ export class Oracle {
       node.busy();
       this.snapshotsInstalled++;
       this.installing.add(name);
-      install(ready, () => {
+      install(ready, (err) => {
+        if (err !== null) return done(err);
         this.installing.delete(name);
         const index = member.status().raftAppliedIndex;
         if (index < applied) this.report('I9 applied index', `${name} fell from ${applied} to ${index} by a snapshot`);
@@ -139,7 +140,7 @@ export class Oracle {
         this.#stateIs(name, 'installed a snapshot', applied, member);
         // Raft gets the new configuration a moment later.
         this.#membersAre(name, 'installed a snapshot', applied, member);
-        done();
+        done(null);
       });
     };
 

@@ -159,7 +159,7 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
     yes(member.hasLeader),
   );
   metrics.gauge('etcd_server_is_leader', 'Whether or not this member is a leader. 1 if is, 0 otherwise.', () =>
-    yes(current().isLeader),
+    yes(current().isLeader && member.hasLeader),
   );
   metrics.gauge('etcd_server_is_learner', 'Whether or not this member is a learner. 1 if is, 0 otherwise.', () =>
     yes(member.isLearner),

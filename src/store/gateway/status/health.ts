@@ -18,6 +18,7 @@ export function healthHandler(member: MemberApi, counts: HealthCounts): HttpHand
     };
     const excluded = new Set(request.query.getAll('exclude'));
     const serializable = request.query.get('serializable') === 'true';
+    if (member.hasLostPath) return respond(unhealthy('DATA DIRECTORY LOST'));
     const alarm = member.alarms().find((active) => !excluded.has(alarmName(active.alarm)));
     if (alarm !== undefined) return respond(unhealthy(`ALARM ${alarmName(alarm.alarm)}`));
     if (member.isDiverged) return respond(unhealthy('STATE DIVERGED'));

@@ -15,6 +15,7 @@ export interface Check {
 const dataCorruption: Check = {
   name: 'data_corruption',
   run: (member, cb) => {
+    if (member.hasLostPath) return cb('the data directory was deleted, moved or replaced');
     if (member.isDiverged) return cb('this member has diverged from the majority');
     const corrupt = member.alarms().some(({ alarm }) => alarm === AlarmType.CORRUPT);
     cb(corrupt ? 'alarm activated: CORRUPT' : null);
@@ -48,8 +49,14 @@ const dnsCaches: Check = {
     ),
 };
 
+/** A member that has lost a path passes, since a restart would start an empty member where the operator is about to restore. */
+const liveRead: Check = {
+  name: serializableRead.name,
+  run: (member, cb) => tryRead(member, true, (failure) => cb(member.hasLostPath ? null : failure)),
+};
+
 /** Checks that the process works. */
-export const LIVEZ: readonly Check[] = [serializableRead];
+export const LIVEZ: readonly Check[] = [liveRead];
 /** The checks of whether the member can serve requests. An exceeded quota does not fail them: reads and deletes still work. */
 export function readyzOf(member: MemberApi): readonly Check[] {
   const ofPod = member.awaitsDnsCaches === undefined ? [] : [dnsCaches];

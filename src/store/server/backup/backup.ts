@@ -319,7 +319,8 @@ export class Backup {
     };
     const timer = timers.set(STOP_MS, end);
     this.#whileStopping = () => {
-      if (this.#isHeld || !writer?.flush(index)) end();
+      // After a lost path, a restored member may be about to continue this backup.
+      if (this.#isHeld || this.#env.disk.guard?.loss || !writer?.flush(index)) end();
     };
     this.#whileStopping();
   }

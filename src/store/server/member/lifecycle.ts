@@ -1,3 +1,4 @@
+import type { Logger } from '../../../base/util/interfaces/log.js';
 import { handOver } from '../replication/hand-over.js';
 import type { LogCompactor } from '../replication/log-compactor.js';
 import type { MemberParts } from '../replication/parts.js';
@@ -8,6 +9,7 @@ import type { Waker } from '../replication/waker.js';
 const POLL_MS = 10;
 
 export interface LifecycleParts extends MemberParts {
+  readonly log: Logger;
   readonly waker: Waker;
   readonly successors: Successors;
   readonly pump: Pump;
@@ -28,13 +30,25 @@ export class Lifecycle {
   readonly #parts: LifecycleParts;
   /** Callbacks of stop(); null once the member is stopped. */
   #stopCallbacks: (() => void)[] | null = [];
+  #isLeaving = false;
+  #isClosing = false;
 
   constructor(parts: LifecycleParts) {
     this.#parts = parts;
   }
 
-  start(): void {
-    const { peers, removal, membership, memberId, ticker, publisher } = this.#parts;
+  /** @param onPathLost called before the member halts for a lost path */
+  start(onPathLost: () => void): void {
+    const { env, peers, removal, membership, memberId, ticker, publisher } = this.#parts;
+    const { guard } = env.disk;
+    if (guard !== undefined) {
+      guard.onLoss = () => {
+        guard.onLoss = null;
+        onPathLost();
+        this.#halt(guard.loss!);
+      };
+      if (guard.loss !== null) return env.timers.defer(() => guard.onLoss?.());
+    }
     peers.update();
     if (membership.isRemoved(memberId)) removal.applied();
     ticker.start();
@@ -45,34 +59,64 @@ export class Lifecycle {
   stop(cb: () => void): void {
     if (this.#stopCallbacks === null) return cb();
     if (this.#stopCallbacks.push(cb) > 1) return;
-    this.#parts.depart(() => this.#leave());
+    if (!this.#isClosing) this.#parts.depart(() => this.#leave());
+  }
+
+  /** Closes the member at once, without a hand-over and without a last upload. The disk rejects whatever the closing parts would write. */
+  #halt(loss: Error): void {
+    const { env, log, waker, backup } = this.#parts;
+    const wasStopped = this.#stopCallbacks?.length !== 0;
+    log.error('the member has lost its data directory', { error: loss.message });
+    waker.stop();
+    if (!this.#isLeaving) {
+      this.#endRequests();
+      backup?.stop(() => {});
+    }
+    this.#close();
+    // Like any other error of the disk, a loss during a stop is only logged.
+    if (!wasStopped) env.fatal(loss);
+  }
+
+  #endRequests(): void {
+    this.#isLeaving = true;
+    this.#parts.publisher.stop();
+    this.#parts.missedRestore.close();
+    this.#parts.refuseRequests();
   }
 
   #leave(): void {
-    const { successors, config, publisher, refuseRequests, waker, backup } = this.#parts;
-    publisher.stop();
-    this.#parts.missedRestore.close();
-    refuseRequests();
+    if (this.#isClosing) return;
+    const { successors, config, waker, backup } = this.#parts;
+    this.#endRequests();
     const close = (): void => this.#close();
     handOver(this.#parts, successors.ranked()[0], config.electionMs, () => (backup ? backup.stop(close) : close()));
     waker.wake();
   }
 
-  /** Closes the peer connections first, and the store last. */
   #close(): void {
-    const { ticker, waker, pump, compactor, mvcc, hub, wal, backend, env, config, unlock } = this.#parts;
-    ticker.stop();
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    this.#parts.ticker.stop();
+    this.#closeParts();
+  }
+
+  /** Closes the peer connections first, and the store last. */
+  #closeParts(): void {
+    const { waker, pump, compactor, mvcc, hub, wal, backend, env, config, unlock } = this.#parts;
     // Finish the install of a snapshot and the apply of a large entry first: a half-changed store cannot be opened again.
-    if (pump.installing || pump.applying) return void env.timers.set(POLL_MS, () => this.#close());
+    if (pump.installing || (pump.applying && !waker.stopped))
+      return void env.timers.set(POLL_MS, () => this.#closeParts());
     waker.stop();
     compactor.stop();
     const log = env.log.with({ caller: 'store/server/member/lifecycle.ts' });
     mvcc.close();
     hub.close(() => {
+      // The directory may have been replaced since the last poll, and closing writes to the log and the store.
+      const isSound = !env.disk.guard?.check();
       wal.close((walError) => {
-        if (walError !== null) log.error('closing the log failed', { error: walError.message });
+        if (walError !== null && isSound) log.error('closing the log failed', { error: walError.message });
         backend.close((err) => {
-          if (err !== null && err !== undefined) log.error('closing the store failed', { error: err.message });
+          if (err && isSound) log.error('closing the store failed', { error: err.message });
           unlock();
           log.info('closed the member', { name: config.name });
           const waiting = this.#stopCallbacks ?? [];

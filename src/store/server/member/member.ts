@@ -110,6 +110,7 @@ export class Member implements MemberApi, MemberEvents {
   onEnded: (() => void) | null = null;
   onLeaseEnded: MemberApi['onLeaseEnded'] = null;
   onDiverged: (() => void) | null = null;
+  onPathLost: (() => void) | null = null;
   readonly inside: MemberInside;
   readonly #services: MemberServices;
   readonly #gate: AuthGate;
@@ -147,7 +148,7 @@ export class Member implements MemberApi, MemberEvents {
 
   /** Starts the timers and publishes this member. Call listen() first. */
   start(): void {
-    this.#services.lifecycle.start();
+    this.#services.lifecycle.start(() => this.onPathLost?.());
   }
 
   /** Refuses new and pending requests, transfers leadership, and closes the member. Every caller's `cb` runs once it is closed. */
@@ -177,7 +178,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   get hasLeader(): boolean {
-    return this.inside.raft.leader !== 0n || this.#services.placement.isHandingOver;
+    return !this.hasLostPath && (this.inside.raft.leader !== 0n || this.#services.placement.isHandingOver);
   }
 
   get isLearner(): boolean {
@@ -186,6 +187,10 @@ export class Member implements MemberApi, MemberEvents {
 
   get isDiverged(): boolean {
     return this.#services.quarantine.isActive;
+  }
+
+  get hasLostPath(): boolean {
+    return Boolean(this.inside.env.disk.guard?.loss);
   }
 
   get withholdsVote(): boolean {
@@ -401,7 +406,8 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   status(): StatusInfo {
-    return memberStatus(this.inside, this.#services.quota.limit);
+    const status = memberStatus(this.inside, this.#services.quota.limit);
+    return this.hasLostPath ? { ...status, leader: 0n } : status;
   }
 
   metrics(): MemberMetrics {

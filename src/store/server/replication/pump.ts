@@ -2,7 +2,7 @@ import { failpoint } from '../../../base/store/failpoints.js';
 import { assert } from '../../../base/util/assert.js';
 import { exponential } from '../../../base/util/collections/histogram.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
-import type { Env } from '../../../base/util/interfaces/env.js';
+import type { Env, IoCallback } from '../../../base/util/interfaces/env.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/api.js';
 import type { Entry, HardState, Message, Raft, Ready, SoftState } from '../../raft/index.js';
@@ -41,7 +41,7 @@ export interface PumpParts {
   /** Streams the snapshot of a MsgSnap. */
   readonly transfer: { send(message: Message): void };
   /** Installs the snapshot of a Ready. The pump pauses until `done`. */
-  readonly installer: { install(ready: Ready, done: () => void): void };
+  readonly installer: { install(ready: Ready, done: IoCallback): void };
   /** Whether clients watch or read at this member. */
   readonly hasLocalClients: (now: number) => boolean;
   /** Called before and after entries are applied and reads confirmed. */
@@ -89,6 +89,8 @@ export class Pump {
   /** Entries whose apply takes more than a turn. */
   #halfApplied: readonly Entry[] | null = null;
   #installing = false;
+  /** After a failed install the pump stays paused, but a stop must not wait for it. */
+  #hasInstallFailed = false;
   /** Commit index of the last hard state written. It stays unchanged during a snapshot's install, until the new store is in place. */
   #commitWritten: number;
   /** Last hard state that this process has written; null before the first. */
@@ -113,7 +115,7 @@ export class Pump {
 
   /** Whether a snapshot is being installed. */
   get installing(): boolean {
-    return this.#installing;
+    return this.#installing && !this.#hasInstallFailed;
   }
 
   /** Whether an entry is applied in part. */
@@ -254,13 +256,16 @@ export class Pump {
     assert(snapshot !== null && entries.length === 0, 'pump: a Ready with a snapshot has entries');
     const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
     const failed = (err: Error | null): err is Error => {
-      if (err !== null) this.#env.fatal(err);
-      return err !== null;
+      if (err === null) return false;
+      this.#hasInstallFailed = true;
+      this.#env.fatal(err);
+      return true;
     };
     failpoint('raftBeforeSaveSnap');
     this.#wal.save(before, [], { sync: before !== null }, (saveError) => {
       if (failed(saveError)) return;
-      this.#parts.installer.install(ready, () => {
+      this.#parts.installer.install(ready, (installError) => {
+        if (failed(installError)) return;
         this.#wal.saveSnapshot(
           walSnapshot(snapshot),
           (recordError) => {

@@ -179,6 +179,7 @@ class Start {
         return yield* importEtcdData(env, config);
       case 'lock':
         this.#unlock = lockDataDir(env.disk, config);
+        for (const dir of [config.dataDir, memberFolder(config.dataDir)]) env.disk.guard?.pin(dir);
         return;
       case 'open-store':
         return yield* storage.openStore();
@@ -367,6 +368,8 @@ class Start {
     const config = this.#config;
     const { backend, log } = this.#storage;
     assert(this.#unlock !== null, () => 'a member must not serve without the lock');
+    // The store's directory is pinned only now, because a restore at the start replaces it.
+    disk.guard?.pin(storeFolder(config.dataDir));
     this.#mark();
     noteLogFolder(disk, config);
     // Forget the volume ID, since a volume takes part in at most one founding.

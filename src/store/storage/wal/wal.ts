@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { assert } from '../../../base/util/assert.js';
 import { diskTimes } from '../../../base/util/collections/histogram.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
-import type { Disk, DiskFile, IoCallback } from '../../../base/util/interfaces/env.js';
+import type { Disk, DiskFile, IoCallback, Unpin } from '../../../base/util/interfaces/env.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../base/wire/index.js';
 import { EMPTY, entryWire, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../../base/wire/index.js';
 import type { Tail } from './create.js';
@@ -251,6 +251,8 @@ export class Wal {
   #closed = false;
   /** Callback of close, pending until `#discards` is 0. */
   #onClosed: IoCallback | null = null;
+  readonly #unpinDir: Unpin | undefined;
+  #unpinSegment: Unpin | undefined;
 
   private constructor(disk: Disk, dir: string, options: WalOptions, tail: Tail) {
     this.#disk = disk;
@@ -271,6 +273,8 @@ export class Wal {
     this.#markCounter = tail.markCounter;
     this.#uncertain = tail.uncertain;
     this.#promise = encodePromise(tail.hardState, tail.metadata);
+    this.#unpinDir = disk.guard?.pin(dir);
+    this.#pinSegment();
   }
 
   /** First error, after which the log accepts no writes; else null. */
@@ -412,6 +416,8 @@ export class Wal {
     }
     this.#file.close();
     this.#mark.close(() => {
+      this.#unpinSegment?.();
+      this.#unpinDir?.();
       // Report the close only once deletions have ended, so that the next open does not list a segment that then
       // vanishes.
       if (this.#discards === 0) cb(this.#failed);
@@ -563,8 +569,17 @@ export class Wal {
   }
 
   readonly #onCut = (err: Error | null): void => {
-    if (err === null) this.#settledSegments++;
+    if (err !== null) return;
+    this.#settledSegments++;
+    this.#pinSegment();
   };
+
+  /** Moves the pin to the newest segment that has its name, since `release` may delete the older segments. */
+  #pinSegment(): void {
+    const unpinOlder = this.#unpinSegment;
+    this.#unpinSegment = this.#disk.guard?.pin(pathIn(this.#dir, this.#segments[this.#settledSegments - 1]!.name));
+    unpinOlder?.();
+  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Env } from '../../../../base/util/interfaces/env.js';
+import type { Env, IoCallback } from '../../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../../base/util/interfaces/log.js';
 import { runTask } from '../../../../base/util/time/task.js';
 import type { Ready } from '../../../raft/index.js';
@@ -32,21 +32,21 @@ export class SnapshotInstaller {
     return this.#indexBefore ?? this.#parts.backend.appliedIndex;
   }
 
-  /** Calls back when the new state is in place. On an error, ends the process. */
-  install(ready: Ready, done: () => void): void {
+  /** Calls back when the new state is in place, or with an error after which the member cannot go on. */
+  install(ready: Ready, done: IoCallback): void {
     const { env, backend, log, transfer, peers, divergence } = this.#parts;
     this.#indexBefore = backend.appliedIndex;
     this.#parts.mvcc.suspend();
     transfer.install(ready, (installError, preload) => {
-      if (installError !== null) return env.fatal(installError);
+      if (installError !== null) return done(installError);
       runTask(reloadState(env.clock, this.#parts, preload), (err) => {
-        if (err !== null) return env.fatal(err);
+        if (err !== null) return done(err);
         this.#indexBefore = null;
         transfer.installed();
         divergence.replaced();
         peers.update();
         log.info('applied snapshot', { 'applied-index': backend.appliedIndex });
-        done();
+        done(null);
       });
     });
   }

@@ -166,7 +166,13 @@ export class SnapshotTransfer {
     const rows = this.receive(from);
     if (rows === null) return null;
     rows.write(termChunk(term), () => {});
-    return new DatabaseSink(this.#env, this.#backend.sidePath(), { ...meta, v2Store }, rows);
+    try {
+      return new DatabaseSink(this.#env, this.#backend.sidePath(), { ...meta, v2Store }, rows);
+    } catch (err) {
+      rows.abort();
+      this.#env.fatal(err as Error);
+      return null;
+    }
   };
 
   #offer(arrived: ReceivedSnapshot, from: bigint, term: number): void {
