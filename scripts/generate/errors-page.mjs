@@ -58,6 +58,7 @@ export async function errorsPage() {
     ['the metadata `client-api-version` is not UTF-8', errors.RPC_STATUS.invalidClientApiVersion],
     ["a request from Go's client to a member that is cut off", errors.RPC_STATUS.sentAway],
     ['any request at a member that has diverged', errors.RPC_STATUS.diverged],
+    ['any request at a member that has lost its data directory', errors.RPC_STATUS.pathLost],
     ['an unknown health service', errors.RPC_STATUS.unknownHealthService],
     ['no message', errors.NO_MESSAGE],
     ['an invalid message', errors.undecodable('unexpected EOF')],

@@ -56,8 +56,8 @@ describe('a local cluster', needsSystem('linux'), () => {
     renameSync(copy.dir, oldPath);
     copy.dir = oldPath;
     expect(await copy.refused('stop')).toContain('no cluster is running');
-    // The member would create its next files in the copy, and damage both directories.
-    await expect.poll(() => pids.map(processState)).toEqual(['runs', 'gone']);
+    // The member has stopped working, since it would create its next files in the copy.
+    await expect.poll(() => cluster.ok('status')).toContain('no leader');
     expect(await cluster.refused('restart a')).toContain('was moved');
     await cluster.ok('stop');
     expect(pids.map(processState)).toEqual(['gone', 'gone']);

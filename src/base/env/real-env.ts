@@ -110,7 +110,7 @@ export class RealEnv implements Env {
 
   fatal(err: Error): void {
     // A lost path often shows first as another error, such as a missing file. Only the loss is reported then, and only once.
-    const loss = this.disk.guard.check();
+    const loss = this.disk.guard.checkAfter(err);
     if (loss === null || err === loss) this.#fatal(err);
   }
 

@@ -200,6 +200,20 @@ test('the trick level-check refuses a damaged table before LevelDB reads it', as
   expect(await onAndOff('level-check', program)).toEqual(['ERR_CORRUPT', 'opened']);
 });
 
+test('the trick level-fd keeps LevelDB in its own directory when another takes its path', onLinux, async () => {
+  const program = `import * as fs from 'node:fs';
+     import { promisify } from 'node:util';
+     import { RealEnv } from ${built('dist/base/env/real-env.js')};
+     const { stores } = new RealEnv({ guardsPaths: true });
+     const store = await promisify(stores.open).call(stores, process.cwd() + '/db', { create: true });
+     fs.renameSync('db', 'aside');
+     fs.mkdirSync('db');
+     await new Promise((done) => store.compactRange(Buffer.from('a'), Buffer.from('b'), done));
+     await new Promise((done) => store.close(done));
+     console.log(fs.readdirSync('db').length > 0);`;
+  expect(await onAndOff('level-fd', program)).toEqual(['false', 'true']);
+});
+
 test("the trick own-dns does without dns.lookup in Keel's programs, but not in a pod of keel kube", async () => {
   const program = `import dns from 'node:dns';
      import { Names } from ${built('dist/base/dns/name-lookup.js')};

@@ -6,6 +6,10 @@ import type { DiskQueue } from './disk-queue.js';
 import type { PinnedPath } from './pinned-path.js';
 import { findLostPath } from './pinned-path.js';
 
+/** With the usual heartbeat, a tick then polls every 0.9 s. That is within a second, at under ten system calls per second. */
+const POLL_MS = 850;
+/** Time that a running `rm -r` gets to reach a pinned path, after the member has missed another file. */
+const DELETION_MS = 3000;
 const WAY_OUT =
   'this member has stopped working, and writes nothing more; put the right data in place before you restart it, ' +
   'as "The data directory was moved or deleted" in the runbook says';
@@ -20,6 +24,7 @@ export class RealPathGuard implements PathGuard {
   onLoss: (() => void) | null = null;
   readonly #queue: DiskQueue;
   #pins: PinnedPath[] = [];
+  #pollAt = 0;
 
   constructor(queue: DiskQueue, isOn: boolean) {
     this.#queue = queue;
@@ -59,7 +64,9 @@ export class RealPathGuard implements PathGuard {
     fs.closeSync(pin.fd);
   }
 
-  poll(): void {
+  tick(now: number): void {
+    if (now < this.#pollAt) return;
+    this.#pollAt = now + POLL_MS;
     this.#queue.comparePaths(this.#pins);
   }
 
@@ -70,6 +77,14 @@ export class RealPathGuard implements PathGuard {
     const pins = this.#pins.filter(({ device }) => devices.includes(device));
     const lost = findLostPath(fs, pins);
     if (lost !== null) this.#lose(lost);
+    return this.loss;
+  }
+
+  /** As `check`, for a member that cannot go on after this error. It blocks the thread, so that the member does not go on meanwhile. */
+  checkAfter(err: Error): IoError | null {
+    const until = performance.now() + (this.isOn && /no such file/i.test(err.message) ? DELETION_MS : 0);
+    while (this.check() === null && performance.now() < until)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
     return this.loss;
   }
 

@@ -121,8 +121,8 @@ export interface PathGuard {
   onLoss: (() => void) | null;
   /** Pins what the path leads to now, and resolves its symbolic links for good. The disk's end releases all pins. */
   pin(path: string): Unpin;
-  /** Compares the pins with their paths off the main thread. */
-  poll(): void;
+  /** Compares the pins with their paths about once per second, off the main thread. */
+  tick(now: number): void;
   /** Compares the pins with their paths at once. @returns `loss` */
   check(): IoError | null;
 }

@@ -60,7 +60,6 @@ import { EarlyCampaign } from './early-campaign.js';
 import { InitialAuth } from './initial-auth.js';
 import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
-import { pathPoll } from './path-poll.js';
 import { PeerFinder } from './peer-finder.js';
 import { Publisher } from './publisher.js';
 import type { CounterSources } from './read-metrics.js';
@@ -335,7 +334,7 @@ function makeTimed(
     // The memory budget resizes its pools before the disk watch reads them.
     [memory, 'runs'],
     [disk, 'runs'],
-    [pathPoll(env.disk), 'runs'],
+    [{ tick: (now) => env.disk.guard?.tick(now) }, 'runs'],
     // The backup asks the gate itself, since it also acts between ticks.
     ...(backup === null ? [] : [[backup, 'runs'] as const]),
     [missedRestore, 'runs'],
