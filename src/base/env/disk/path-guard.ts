@@ -25,6 +25,7 @@ export class RealPathGuard implements PathGuard {
   readonly #queue: DiskQueue;
   #pins: PinnedPath[] = [];
   #pollAt = 0;
+  #polls = 0;
 
   constructor(queue: DiskQueue, isOn: boolean) {
     this.#queue = queue;
@@ -67,7 +68,10 @@ export class RealPathGuard implements PathGuard {
   tick(now: number): void {
     if (now < this.#pollAt) return;
     this.#pollAt = now + POLL_MS;
-    this.#queue.comparePaths(this.#pins);
+    // Save a system call: each poll leaves out another of the directories whose loss a pin inside them shows as well.
+    const parents = this.#pins.filter((pin) => this.#pins.some(({ real }) => real.startsWith(`${pin.real}${sep}`)));
+    const leftOut = parents[this.#polls++ % parents.length];
+    this.#queue.comparePaths(this.#pins.filter((pin) => pin !== leftOut));
   }
 
   /** @param near limits the check to the file systems on the way to this path, so that no other disk can block the caller */
