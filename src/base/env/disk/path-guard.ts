@@ -68,10 +68,10 @@ export class RealPathGuard implements PathGuard {
   tick(now: number): void {
     if (now < this.#pollAt) return;
     this.#pollAt = now + POLL_MS;
-    // Save a system call: each poll leaves out another of the directories whose loss a pin inside them shows as well.
+    // The innermost pins also show the loss of their parents, unless they were moved into a new parent. So the parents take turns.
     const parents = this.#pins.filter((pin) => this.#pins.some(({ real }) => real.startsWith(`${pin.real}${sep}`)));
-    const leftOut = parents[this.#polls++ % parents.length];
-    this.#queue.comparePaths(this.#pins.filter((pin) => pin !== leftOut));
+    const inTurn = parents[this.#polls++ % parents.length];
+    this.#queue.comparePaths(this.#pins.filter((pin) => pin === inTurn || !parents.includes(pin)));
   }
 
   /** @param near limits the check to the file systems on the way to this path, so that no other disk can block the caller */

@@ -100,6 +100,16 @@ describe('a disk with a pinned directory', needsSystem('posix'), () => {
     expect(fs.readFileSync(at('data', 'file'), 'utf8')).toBe('data');
   });
 
+  test('notices a new directory even if the pinned directories inside were moved into it', async () => {
+    for (const dir of [root, at('data'), at('data', 'inner')]) disk.guard.pin(dir);
+    fs.renameSync(at('data'), at('aside'));
+    fs.mkdirSync(at('data'));
+    fs.renameSync(at('aside', 'inner'), at('data', 'inner'));
+    for (const now of [0, 1000]) disk.guard.tick(now);
+    await until(() => disk.guard.loss !== null);
+    expect(disk.guard.loss?.message).toContain(`${at('data')} was replaced`);
+  });
+
   test('takes no other error for a loss than a missing file', () => {
     disk.guard.pin(at('data', 'inner'));
     fs.renameSync(at('data'), at('aside'));
