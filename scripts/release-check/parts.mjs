@@ -64,6 +64,11 @@ const SUITES = [
   },
   { name: 'kill', about: '100 cycles of kill -9', steps: [suite('kill')] },
   {
+    name: 'slips',
+    about: "an operator's slips with a running member's directories, and rescues of damaged stores",
+    steps: [suite('slips'), suite('rescues')],
+  },
+  {
     name: 'mixed',
     about: 'clusters of Keel and etcd 3.5, and of Keel and etcd 3.7',
     tools: 'etcd-3.5 etcd-3.7',

@@ -57,7 +57,7 @@ test('the parts have different names, and name only files that exist', () => {
 });
 
 test('each file of the gate exists, and is loaded among the extended tests', () => {
-  const listed = read('.ci/tests').match(/^[^#\s].*/gm)!;
+  const listed = read('.ci/tests').match(/^[^#\s]+/gm)!;
   const leftOut = leftOutFiles('extended');
   expect(listed.filter((file) => !testFiles.includes(file) || leftOut.includes(file))).toEqual([]);
 });
