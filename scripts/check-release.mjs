@@ -23,9 +23,13 @@ if (unknown !== undefined) {
   process.exit(2);
 }
 
+if (!existsSync(join(root, '.git'))) fail('the release check needs a git clone, since it builds the earlier releases');
+
 // The parts find their programs and their Node as the steps of .ci/run do.
 const ownTools = join(root, '.tools');
 const tools = resolve(process.env.KEEL_TOOLS || (existsSync(ownTools) ? ownTools : join(CACHE, 'tools')));
+// Variables such as KEEL_TEST_PROGRAM would make the parts test something else than this commit.
+for (const name of Object.keys(process.env)) if (name.startsWith('KEEL_')) delete process.env[name];
 process.env.KEEL_TOOLS = tools;
 await ensureInstalled();
 const nodes = spawnSync(process.execPath, [join(root, 'scripts', 'tools.mjs'), 'node-20', 'node-24'], {

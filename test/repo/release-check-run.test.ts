@@ -1,7 +1,7 @@
 /** The release check runs parts of a few shell commands here, in a repository of their own. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
@@ -68,7 +68,7 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     expect(await repository.check(parts)).toEqual({
       status: 1,
       table: [
-        ['first', 'failed', 'it broke (exit status 3)'],
+        ['first', 'failed', expect.stringMatching(/^"echo first.* ended with 3: it broke$/)],
         ['second', 'passed', ''],
       ],
     });
@@ -118,12 +118,44 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     },
   );
 
-  test('does not remember a part during which a file changed', async () => {
+  test.for([
+    ['is edited', 'echo changed >file'],
+    ['is edited and put back', 'echo changed >file; sleep 0.1; git checkout --quiet file'],
+  ])('counts no part as passed once a file %s during the check', async ([, edit]) => {
     const repository = new Repository();
-    await repository.check({ part: noted('part', 'echo changed >file') });
+    const { status, table } = await repository.check({ a: noted('a', edit), b: noted('b') });
+    expect([status, table.map(([, result]) => result)]).toEqual([1, ['not run', 'not run']]);
     repository.commit('one');
-    await repository.check({ part: noted('part') });
-    expect(repository.ran).toEqual(['part', 'part']);
+    await repository.check({ a: noted('a') });
+    expect(repository.ran).toEqual(['a', 'a']);
+  });
+
+  test('keeps the log of a failure, and mentions it when the part passes later', async () => {
+    const repository = new Repository();
+    await repository.check({ part: noted('part', 'echo seed $((6 * 7)); false') });
+    const { table } = await repository.check({ part: noted('part') });
+    expect(table).toEqual([['part', 'passed', expect.stringContaining('has also failed')]]);
+    const records = join(repository.outside, 'records');
+    const logs = readdirSync(records, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
+    expect(logs.map((file) => readFileSync(join(records, file), 'utf8')).join()).toContain('seed 42');
+  });
+
+  test('reports a failure from before an interruption, and kills a step at the second signal', async () => {
+    const repository = new Repository();
+    const stubborn = 'trap "echo interrupted >>../ran" INT; echo waiting >>../ran; while :; do sleep 0.1; done';
+    const { child, result } = repository.start({ part: { steps: ['false', stubborn] } });
+    for (const sign of ['waiting', 'interrupted']) {
+      await until(() => repository.ran.includes(sign));
+      child.kill('SIGINT');
+    }
+    expect((await result).table).toEqual([['part', 'failed', expect.stringContaining('"false" ended with 1')]]);
+  });
+
+  test('makes a second check wait for the first, and reuse its passes', async () => {
+    const repository = new Repository();
+    const parts = { part: noted('part', 'sleep 1') };
+    const results = await Promise.all([repository.check(parts), repository.check(parts)]);
+    expect([results.map(({ status }) => status), repository.ran]).toEqual([[0, 0], ['part']]);
   });
 
   test('counts no part as passed that lacks a program or a tool, or that has skipped a test', async () => {
@@ -138,7 +170,7 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     expect(table).toEqual([
       ['program', 'not run', 'it needs these programs on PATH: no-such-program'],
       ['tool', 'not run', 'helm could not be installed: no conda'],
-      ['skips', 'not run', '1 skipped, first a test: no IPv6'],
+      ['skips', 'not run', 'incomplete, with 1 skipped: a test: no IPv6'],
     ]);
     expect(status).toBe(1);
     expect(repository.ran).toEqual(['skips']);
