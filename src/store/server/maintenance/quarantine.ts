@@ -166,7 +166,8 @@ export class Quarantine {
     if (this.#reason === '') {
       return log.warn('state has differed from the majority; serving no client until a majority has the same hash');
     }
-    const wayOut = raft.confState.voters.length === 2 ? 'replace' : this.#askAt === null ? 'restart' : 'wait';
+    const isOneOfTwo = raft.confState.voters.length === 2 && !raft.isLearner;
+    const wayOut = isOneOfTwo ? 'replace' : this.#askAt === null ? 'restart' : 'wait';
     const text = `state differs from the majority; this member rejects all clients, but goes on voting: ${WAYS_OUT[wayOut]}`;
     log.error(text, { majority: this.#sound.map(hex) });
   }
