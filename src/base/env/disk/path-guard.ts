@@ -14,6 +14,15 @@ const WAY_OUT =
   'this member has stopped working, and writes nothing more; put the right data in place before you restart it, ' +
   'as "The data directory was moved or deleted" in the runbook says';
 
+function realPathOf(path: string): string {
+  try {
+    return fs.realpathSync.native(path);
+  } catch {
+    // The system cannot resolve a relative path after the working directory was deleted, but Node remembers that directory.
+    return fs.realpathSync.native(resolve(path));
+  }
+}
+
 /** Decides whether a member's paths still lead to its files (src/store/server/DESIGN.md, "Lost paths"). */
 export class RealPathGuard implements PathGuard {
   /** A guard that is off pins nothing. The offline commands have one, since they move directories themselves. */
@@ -46,14 +55,14 @@ export class RealPathGuard implements PathGuard {
   #open(path: string): PinnedPath | null {
     let fd = -1;
     try {
-      const real = fs.realpathSync.native(this.real(path));
-      fd = fs.openSync(real, 'r');
+      fd = fs.openSync(this.real(path), 'r');
+      const real = realPathOf(this.real(path));
       const [open, found] = [fs.fstatSync(fd, { bigint: true }), fs.statSync(real, { bigint: true })];
       const { dev } = open.isDirectory() ? open : fs.statSync(dirname(real), { bigint: true });
       if (open.dev === found.dev && open.ino === found.ino)
         return { given: resolve(path), real, fd, id: `${open.dev}:${open.ino}`, device: String(dev) };
     } catch (err) {
-      if ((err as IoError).code === 'ENOENT') this.#lose(`${path} was deleted or moved`);
+      if (fd < 0 && (err as IoError).code === 'ENOENT') this.#lose(`${path} was deleted or moved`);
     }
     if (fd >= 0) fs.closeSync(fd);
     return null;
