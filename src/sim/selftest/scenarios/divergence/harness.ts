@@ -13,6 +13,8 @@ import { Clients, LIVING_LEASE, MARKED_KEY, MARKED_LEASE } from './clients.js';
 const WITHIN_MS = 30_000;
 /** A response that left a member before the verdict reaches its client within this time. */
 const IN_TRANSIT_MS = 10;
+/** Within this time a client writes, and the members sync that entry. */
+const SYNCED_MS = 150;
 const RESTART_US = 300_000;
 
 export function hasKey({ member }: SimNode, key: string): boolean {
@@ -125,7 +127,11 @@ export class DivergenceHarness {
     const commit = Math.max(...this.cluster.members().map(({ inside }) => inside.raft.commitIndex));
     const isCurrent = ({ member }: SimNode) =>
       member?.withholdsVote === false && member.inside.installer.appliedIndex >= commit;
-    this.until('all running members catch up, and vote', () => this.running.every(isCurrent));
+    do {
+      this.until('all running members catch up, and vote', () => this.running.every(isCurrent));
+      // A member records with its next write to the log that it votes again. A crash before that write takes the vote away again.
+      this.pass(SYNCED_MS);
+    } while (!this.running.every(isCurrent));
     const infected = this.running.find((node) => hasMark(node) && !(this.victims.has(node) && isJudged(node)));
     if (infected !== undefined)
       throw new HarnessFailure(`a diverged state is outside of quarantine, at ${infected.name}`);
