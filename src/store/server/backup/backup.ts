@@ -356,7 +356,7 @@ export class Backup {
     const isOurLeader = from === raft.leader && url === config.backupUrl;
     if (isOurLeader && (newestFile === 'encrypted' || newestFile === 'clear')) this.#encryption.saw(newestFile);
     this.#encryption.heard(from, keysIn(status));
-    this.#snapshotDoubt.raise(status.snapshotDoubt);
+    this.#snapshotDoubt.heard(status.snapshotDoubt, raft.lastIndex);
     if (!isHistory(history)) return;
     this.#ownership.heard(history, doubt === 'none');
     const { claim, writer } = this.#ownership;

@@ -18,9 +18,14 @@ export class SnapshotDoubt {
     this.upTo = Number(readNote(disk, dataDir, 'backup.doubt')) || -1;
   }
 
-  raise(index: unknown): void {
-    if (!Number.isSafeInteger(index) || (index as number) <= this.upTo) return;
-    this.upTo = index as number;
+  /** Ignores a peer's index beyond this member's log, since it would hide later verdicts. A member that only lags hears it again. */
+  heard(index: unknown, lastIndex: number): void {
+    if (Number.isSafeInteger(index) && (index as number) <= lastIndex) this.raise(index as number);
+  }
+
+  raise(index: number): void {
+    if (index <= this.upTo) return;
+    this.upTo = index;
     bestEffort(() => setNote(this.#disk, this.#dataDir, 'backup.doubt', String(index)));
   }
 }

@@ -388,6 +388,22 @@ describe('a member in quarantine', () => {
       .filter(({ msg }) => msg.includes('may have written these earlier snapshots'));
     expect(warnings.map(({ fields }) => fields.files)).toEqual([snapshots.slice(0, -1)]);
   });
+
+  test('gets that snapshot although a peer has reported a doubt beyond the end of the log', () => {
+    const harness = new DiskHarness({ seed: 15, tuning: QUICK, config: { backupUrl: 'file:///backup' } });
+    harness.start();
+    harness.load(1000);
+    const node = harness.follower();
+    // A member of the cluster from before a restore has a longer log.
+    const status = { history: null, snapshotDoubt: 2 ** 40 };
+    node.enter(({ inside }) => inside.hub.request(idOf(harness.leader as SimNode), 'backup', status, 1000, () => {}));
+    harness.cluster.run(5000);
+    const snapshots = () => [...harness.cluster.objects.objects.keys()].filter((name) => name.endsWith('.snap')).length;
+    const before = snapshots();
+    skew(node);
+    writes(harness, 6500, node);
+    expect(snapshots()).toBe(before + 1);
+  });
 });
 
 describe('the scenario of divergence among other faults', () => {
