@@ -68,10 +68,10 @@ describe('the threads of the fault search', () => {
 });
 
 describe('npm run test:faults', { ...extended, timeout: 600_000 }, () => {
-  function suite(args: string): string {
+  function suite(args: string, expected = 0): string {
     const script = join(REPO_ROOT, 'scripts', 'suite.mjs');
     const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args.split(' ')], { encoding: 'utf8' });
-    expect(status, stdout + stderr).toBe(0);
+    expect(status, stdout + stderr).toBe(expected);
     return stdout;
   }
 
@@ -81,6 +81,11 @@ describe('npm run test:faults', { ...extended, timeout: 600_000 }, () => {
     const alone = totals(1);
     expect(alone?.match(/ 3 runs, /g)).toHaveLength(4);
     expect(totals(2)).toBe(alone);
+  });
+
+  test('looks for a known bug of the quarantine in the layer that draws divergence', () => {
+    const output = suite('faults --mutant diverged-member-clears-itself --seed 1 --runs 100 --cores 1', 1);
+    expect(output).toContain('FAILED: a diverged member does harm');
   });
 
   test.each([

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { faultOf } from '../../src/sim/selftest/faults/registry.js';
 import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
+import { DIVERGENCE_MUTANTS } from '../../src/sim/selftest/mutants/divergence.js';
 import { mutantNamed } from '../../src/sim/selftest/mutants/index.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
 import type { LayerOptions } from '../faults/search/layer.js';
@@ -55,10 +56,15 @@ function parse() {
   };
 }
 
+function layersOfMutant(name: string): LayerName[] {
+  if (CLIENT_MUTANTS.some((mutant) => mutant.name === name)) return ['helpers'];
+  if (DIVERGENCE_MUTANTS.some((mutant) => mutant.name === name)) return ['divergence'];
+  return ['clusters', 'scenarios'];
+}
+
 function chooseLayers(only: readonly string[], { kinds, mutants }: LayerOptions): LayerName[] {
   if (!only.every((name) => Object.hasOwn(LAYERS, name))) throw new Error(`--only takes ${LAYER_NAMES.join(', ')}`);
-  const isOfClient = (name: string) => CLIENT_MUTANTS.some((mutant) => mutant.name === name);
-  const asked = [only, ...mutants.map((name) => (isOfClient(name) ? ['helpers'] : ['clusters', 'scenarios']))];
+  const asked = [only, ...mutants.map(layersOfMutant)];
   if (kinds !== null) asked.push(['clusters']);
   const layers = LAYER_NAMES.filter((name) => asked.every((names) => names.includes(name)));
   if (layers.length === 0)
