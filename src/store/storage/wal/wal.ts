@@ -412,7 +412,7 @@ export class Wal {
     const next = this.#next;
     if (next !== null) {
       next.close();
-      this.#disk.unlink(next.path);
+      if (this.#disk.size(next.path) >= 0) this.#disk.unlink(next.path);
     }
     this.#file.close();
     this.#mark.close(() => {
