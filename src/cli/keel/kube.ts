@@ -318,6 +318,7 @@ async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Se
     kube = await startKube({
       ...options,
       ...(store === null ? { endpoints } : { endpoints: ['embedded'], storeDialer: store.member.dialer }),
+      isStoreLost: () => store?.member.member.hasLostPath === true,
       log,
       controllerProgram,
       beforeMachineChanges: () => void catchSignals(),

@@ -19,6 +19,8 @@ export interface KubeOptions {
   readonly storeTls?: TlsOptions;
   /** Connections to a store in this process, in place of those to `endpoints`. */
   readonly storeDialer?: Dialer;
+  /** Whether that store has lost its data directory. /livez then passes, since a restart would begin with an empty store. */
+  readonly isStoreLost?: () => boolean;
   readonly storeAuth?: { readonly name: string; readonly password: string };
   /** --etcd-prefix: prefix of all keys. Default `/registry`. */
   readonly prefix?: string;

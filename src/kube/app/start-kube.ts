@@ -328,7 +328,13 @@ async function openApi(
       virtual: new Map([...authentication.handlers, ...authorizationReviews(authorizer)]),
       now,
     },
-    checks: [{ name: 'etcd', check: () => registry.healthy() }, ...checks],
+    checks: [
+      {
+        name: 'etcd',
+        check: async (endpoint) => (endpoint === 'livez' && options.isStoreLost?.() ? undefined : registry.healthy()),
+      },
+      ...checks,
+    ],
     services,
     kubeletAccess: {
       cert: options.kubeletCert ?? pki.kubeletClient.cert,

@@ -2,7 +2,16 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
@@ -98,7 +107,7 @@ describe('keel kube', skipFor(reason), () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  const readyz = (kubeconfig: string) =>
+  const probe = (kubeconfig: string, endpoint: string) =>
     new Promise<string>((resolve, reject) => {
       const { clusters, users } = parse(readFileSync(kubeconfig, 'utf8'));
       const pem = (text: string) => Buffer.from(text, 'base64');
@@ -106,7 +115,7 @@ describe('keel kube', skipFor(reason), () => {
       const ca = pem(clusters[0].cluster['certificate-authority-data']);
       const cert = pem(users[0].user['client-certificate-data']);
       const key = pem(users[0].user['client-key-data']);
-      request(`${server}/readyz`, { ca, cert, key, agent: false }, (answer) => {
+      request(`${server}/${endpoint}`, { ca, cert, key, agent: false }, (answer) => {
         let text = '';
         answer.setEncoding('utf8').on('data', (chunk) => (text += chunk));
         answer.on('end', () => resolve(`${answer.statusCode} ${text}`));
@@ -125,13 +134,25 @@ describe('keel kube', skipFor(reason), () => {
         expect(running.stdout).toMatch(
           /^keel: Kubernetes API at https:\/\/127\.0\.0\.1:\d+, ready in \d+\.\d\d s; store: embedded\n/,
         );
-        expect(await readyz(kubeconfig), `round ${round}`).toBe('200 ok');
+        expect(await probe(kubeconfig, 'readyz'), `round ${round}`).toBe('200 ok');
         expect(statSync(join(dir, 'etcd', 'member')).isDirectory()).toBe(true);
         expect(await running.stop('SIGTERM')).toBe(0);
         expect(running.stderr).not.toMatch(/"level":"(error|fatal|panic)"/);
       }
     },
   );
+
+  test('stays live, but is not ready, after its data directory was moved', needsSystem('posix'), async () => {
+    const data = join(dir, 'moved');
+    const running = keel(['kube', '--data-dir', data, '--secure-port=0', '--controllers=']);
+    const [, path = ''] = await running.until(/export KUBECONFIG=(.*)\n/);
+    renameSync(data, `${data}.old`);
+    await expect.poll(() => running.stderr).toContain('has lost its data directory');
+    const kubeconfig = path.replace(data, `${data}.old`);
+    const responses = await Promise.all([probe(kubeconfig, 'livez'), probe(kubeconfig, 'readyz')]);
+    await running.stop('SIGKILL');
+    expect(responses).toEqual(['200 ok', expect.stringMatching(/^500/)]);
+  });
 
   test.each([0, 1])('with --nodes=%i, says that pods are simulated only if they are', async (nodes) => {
     const folder = mkdtempSync(join(dir, 'own-'));

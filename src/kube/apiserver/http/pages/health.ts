@@ -10,8 +10,8 @@ export interface HealthCheck {
   readonly readyOnly?: boolean;
   /** Not checked by /livez, since a slow start is no reason for a restart. envtest waits for /healthz. */
   readonly isAboutStart?: boolean;
-  /** Rejects with the reason if the check fails. */
-  check(): Promise<void>;
+  /** Rejects with the reason if the check fails. @param endpoint healthz, livez or readyz */
+  check(endpoint: string): Promise<void>;
 }
 
 /** Timeout of a check, in ms. */
@@ -51,7 +51,7 @@ export class HealthPages {
   }
 
   async #answer(exchange: Exchange, endpoint: string, checks: readonly HealthCheck[], verbose: boolean): Promise<void> {
-    const results = await Promise.all(checks.map((one) => this.#passes(one)));
+    const results = await Promise.all(checks.map((one) => this.#passes(one, endpoint)));
     const failed = checks.filter((_, i) => !results[i]);
     const lines = checks.map((one, i) => (results[i] ? `[+]${one.name} ok` : `[-]${one.name} failed: reason withheld`));
     const headers = { 'X-Content-Type-Options': 'nosniff' };
@@ -62,13 +62,13 @@ export class HealthPages {
     respondText(exchange, 200, 'ok', headers);
   }
 
-  async #passes(one: HealthCheck): Promise<boolean> {
+  async #passes(one: HealthCheck, endpoint: string): Promise<boolean> {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new ApiError(504, 'Timeout', `${one.name} at ${this.#now()}`)), PATIENCE_MS);
     });
     try {
-      await Promise.race([one.check(), late]);
+      await Promise.race([one.check(endpoint), late]);
       return true;
     } catch {
       // The response omits the reason, which the failed component logs.
