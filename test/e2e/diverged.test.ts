@@ -79,7 +79,17 @@ test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', n
 
   const saved = await runKeelutl(['snapshot', 'save', join(cluster.dir, 'saved.db'), '--data-dir', dataDir]);
   expect(saved).toMatchObject({ code: 0, err: expect.stringContaining('has diverged from the majority') });
+  const rescued = await runKeelutl([
+    'snapshot',
+    'save',
+    join(cluster.dir, 'rescued.db'),
+    '--data-dir',
+    dataDir,
+    '--skip-damaged',
+  ]);
+  expect(rescued.out).toContain('Cannot tell whether the keys are right');
 
+  const logged = member.log().length;
   member.spec.flags.push('--force-new-cluster');
   member.start();
   const etcdctl = (...args: string[]) =>
@@ -91,6 +101,7 @@ test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', n
   expect((await etcdctl('put', 'k', 'v')).err).toContain('corrupt cluster');
   expect((await fetch(`http://${endpoint}/health`)).status).toBe(503);
   expect(member.log()).toContain('keelctl alarm disarm');
+  expect(member.log().slice(logged)).not.toContain('restart it');
 
   await etcdctl('alarm', 'disarm');
   expect(await etcdctl('put', 'k', 'v')).toMatchObject({ code: 0 });

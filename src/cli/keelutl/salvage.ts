@@ -13,6 +13,7 @@ import { withStoredRows } from './read-store.js';
 
 const CANNOT_TELL_ROWS =
   'Cannot tell all that is lost: a part of the store cannot be read, so any key, lease, user or role may be missing or outdated';
+const CANNOT_TELL_KEYS = 'Cannot tell whether the keys are right: this member has diverged from the majority';
 
 /**
  * Gives `work` what is intact in a damaged store, and then prints what is lost (`snapshot save --skip-damaged`). The store's own counters
@@ -50,6 +51,7 @@ export function withSalvagedStore(
     // The count proves nothing here, since a file that is lost may have replaced rows, or deleted as many as it has added.
     if (hasUnreadRows || missing < 0) lines.push(CANNOT_TELL_ROWS);
     if (counted !== null) lines.push(...lossesAtEnd(env, dataDir, index, saved.lastRevision));
+    if (readNote(env.disk, dataDir, 'state.diverged') !== null) lines.push(CANNOT_TELL_KEYS);
     io.out(lines.length === 0 ? 'Nothing was lost\n' : `${lines.join('\n')}\n`);
   });
 }

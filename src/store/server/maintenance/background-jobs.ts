@@ -106,7 +106,8 @@ export class BackgroundJobs {
           return backend.stateHash;
         },
         get isQuarantined() {
-          return parts.quarantine.isActive;
+          // A diverged last voter serves under CORRUPT. Until the operator accepts its state, it must not outvote a sound learner.
+          return parts.quarantine.isActive || (alarms.corrupt && raft.confState.voters.length === 1);
         },
         diverged: (index, sound) => parts.quarantine.diverged(index, sound),
         replaced: () => parts.quarantine.replaced(),

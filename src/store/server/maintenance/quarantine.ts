@@ -17,7 +17,8 @@ const WAYS_OUT = {
   restart:
     'restart it without --on-disk-damage=stop to rebuild its state, or replace it as "Members disagree" in the troubleshooting page says',
   wait: 'it stops to be rebuilt once the other voters have a quorum without it, so start the members that are down',
-  replace: 'the other of two voters has no quorum without it, so remove this member and add it again',
+  replace:
+    'the other of two voters has no quorum without it, so remove this member while it still runs, and add it again',
 };
 
 /**
@@ -80,6 +81,11 @@ export class Quarantine {
     return this.#state !== 'sound';
   }
 
+  get #isOnlyVoter(): boolean {
+    const { raft } = this.#parts;
+    return raft.confState.voters.every((id) => id === raft.id);
+  }
+
   /** Returns the part to tick for a job. */
   guard([part, inQuarantine]: Job): Tickable {
     if (inQuarantine === 'runs') return part;
@@ -137,7 +143,7 @@ export class Quarantine {
   tick(now: number): void {
     if (!this.isActive || !this.#parts.proposer.open) return;
     if (this.#parts.raft.isLeader && now >= this.#handOverAt) this.#handOver(now);
-    if (now >= this.#logAt) this.#explain(now);
+    if (now >= this.#logAt && !this.#isOnlyVoter) this.#explain(now);
     // Until it has published itself, the member may be replaying the log of other voters than today's.
     if (this.#compareFrom === null) return;
     if (this.#askAt !== null && now >= this.#askAt) this.#stopIfOthersHaveQuorum();
@@ -186,8 +192,8 @@ export class Quarantine {
   }
 
   #verify(from: number): void {
-    const { raft, config, backend } = this.#parts;
-    if (raft.confState.voters.every((id) => id === raft.id)) return this.#raiseAlarm();
+    const { config, backend } = this.#parts;
+    if (this.#isOnlyVoter) return this.#raiseAlarm();
     if (this.#state !== 'unverified') return;
     // A snapshot of an etcd has no hash, so there is nothing to wait for.
     if (backend.stateHash < 0 || config.tuning.stateHashCheckMs === 0) return this.#agreed();

@@ -361,7 +361,26 @@ describe('a member in quarantine', () => {
     writes(harness, 1000, node);
     expect(harness.acked.size).toBeGreaterThan(before);
     expect([harness.failures, harness.asides(node), alarmsOf(leader)]).toEqual([[], [], []]);
-    expect(messages()).toContainEqual(expect.stringContaining('remove this member and add it again'));
+    expect(messages()).toContainEqual(expect.stringContaining('remove this member while it still runs'));
+  });
+
+  test('as the last voter judges no learner while its alarm is raised', () => {
+    const { harness, node, leader, third } = quarantined(16);
+    const { cluster } = harness;
+    const ignored = { ok: () => {}, fail: () => {} };
+    const peers = harness.nodes.map(({ name }) => ({ name, peerUrls: [`http://${name}:2380`] }));
+    leader.enter((member) => member.memberAdd({ peerUrls: ['http://m4:2380'], isLearner: true }, AS_ROOT, ignored));
+    cluster.run(1000);
+    const learner = cluster.addNode('m4', peers);
+    learner.start();
+    harness.until(30_000, 'the learner serves', () => learner.ready);
+    writes(harness, 500, node);
+    for (const id of [idOf(third), idOf(leader)]) {
+      leader.enter((member) => member.memberRemove(id, AS_ROOT, ignored));
+      cluster.run(10_000);
+    }
+    expect(alarmsOf(node)).toEqual([[idOf(node), 2]]);
+    expect(learner.member?.isDiverged).toBe(false);
   });
 
   test('as the only up-to-date voter sends no snapshot, and says why the cluster waits', () => {
