@@ -106,6 +106,11 @@ describe('Deployment arithmetic', () => {
     },
   );
 
+  test('pods that a status still counts after a scale-down do not justify removing more', () => {
+    expect(oldSizes(deployment(4, 1, 1), set('new', 1, 0), [set('old', 4, 9)]).values()).toContain(3);
+    expect(oldSizes(deployment(4, 1, 0), set('new', 1, 3), [set('old', 4, 4)]).values()).toContain(3);
+  });
+
   test('scaling is shared proportionally among ReplicaSets', () => {
     const of = (replicas: number, ...sets: ReplicaSet[]) =>
       Object.fromEntries([...shares(deployment(replicas, 0, 1), sets)].map(([s, size]) => [s.metadata.name, size]));

@@ -14,6 +14,11 @@ export function newSize(deployment: Deployment, sets: readonly ReplicaSet[], cur
   return room <= 0 ? current : current + Math.min(room, replicas - current);
 }
 
+/** After a scale-down, the status of a set still counts the pods that are about to be deleted. */
+function stayingAvailable(set: ReplicaSet): number {
+  return Math.min(availableOf(set), replicasOf(set));
+}
+
 /**
  * Returns the sizes that old sets should have now, without unchanged ones. Unavailable pods are removed first, which
  * costs nothing; then available ones, as long as enough remain.
@@ -27,19 +32,19 @@ export function oldSizes(
   const all = [newSet, ...oldSets];
   const floor = replicasOf(deployment) - maxUnavailable(deployment);
   // Unavailable pods of the new set cannot replace old ones yet.
-  const most = totalOf(all, replicasOf) - floor - (replicasOf(newSet) - availableOf(newSet));
+  const most = totalOf(all, replicasOf) - floor - (replicasOf(newSet) - stayingAvailable(newSet));
   if (totalOf(oldSets, replicasOf) === 0 || most <= 0) return sizes;
   const order = [...oldSets].sort(byAge);
   let down = 0;
   for (const set of order) {
     if (down >= most) break;
-    const dead = replicasOf(set) - availableOf(set);
+    const dead = replicasOf(set) - stayingAvailable(set);
     if (replicasOf(set) === 0 || dead <= 0) continue;
     const count = Math.min(most - down, dead);
     sizes.set(set, replicasOf(set) - count);
     down += count;
   }
-  let spare = totalOf(all, availableOf) - floor;
+  let spare = totalOf(all, stayingAvailable) - floor;
   for (const set of order) {
     if (spare <= 0) break;
     const size = sizes.get(set) ?? replicasOf(set);
