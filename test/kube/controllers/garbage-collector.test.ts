@@ -1,5 +1,6 @@
 // @module-tag extended
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { KubeObject, OwnerReference } from '../../../src/kube/api/object.js';
 import type { GraphNode } from '../../../src/kube/controllers/garbage-collector/graph.js';
 import { blockingDependents, OwnerGraph } from '../../../src/kube/controllers/garbage-collector/graph.js';
@@ -219,7 +220,7 @@ describe('the garbage collector', () => {
     await gone(CONFIG_MAPS, 'circle-b');
   });
 
-  test('handles custom resources as owners and dependents', async () => {
+  test('handles custom resources as owners and dependents, also when their definition is deleted', async () => {
     const crds = { group: 'apiextensions.k8s.io', version: 'v1', plural: 'customresourcedefinitions' };
     const tacos = { group: 'test.keel', version: 'v1', plural: 'tacos' };
     const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
@@ -241,6 +242,22 @@ describe('the garbage collector', () => {
     await remove(tacos, 'top', 'Background');
     await gone(tacos, 'below');
     await gone(CONFIG_MAPS, 'filling');
+
+    // The collector cannot reach the ConfigMap until it has noticed that its owner's kind is no longer served.
+    const last = await world.create(tacos, taco('last'));
+    await world.create(tacos, taco('stray', [ref(top)]));
+    await gone(tacos, 'stray');
+    await world.heard(CONFIG_MAPS, await world.create(CONFIG_MAPS, map('sauce', [ref(last)])));
+    const resource = world.client.resource.bind(world.client);
+    const unreachable = vi.spyOn(world.client, 'resource').mockImplementation((gvr) => {
+      if (gvr.plural === 'configmaps') throw new Error('ConfigMaps are unavailable');
+      return resource(gvr);
+    });
+    await resource(crds).delete('', 'tacos.test.keel');
+    await world.until('the definition to go', async () => (await world.list(crds)).length === 0);
+    await sleep(1000);
+    unreachable.mockRestore();
+    await gone(CONFIG_MAPS, 'sauce');
   });
 
   test('handles each --cascade of kubectl delete deployment', needs('kubectl'), async () => {

@@ -128,6 +128,7 @@ export class Collector {
   }
 
   async #stateOf(ref: OwnerReference, dependent: GraphNode): Promise<Owner> {
+    if (dependent.deletedOwners.includes(ref.uid)) return 'dangling';
     const resource = await this.#resource(ref.apiVersion, ref.kind);
     if (resource.namespaced && dependent.namespace === '') {
       throw new UnresolvableOwner('an object without a namespace names an owner that has one');

@@ -24,6 +24,8 @@ export interface GraphNode extends Identity {
   /** True in foreground deletion: the object is deleted after its dependents. */
   deletingDependents: boolean;
   owners: readonly OwnerReference[];
+  /** Uids of owners that are known to be deleted. They cannot be looked up once their kind is no longer served. */
+  deletedOwners: readonly string[];
   readonly dependents: Set<GraphNode>;
 }
 
@@ -99,7 +101,11 @@ export class OwnerGraph {
     if (node === undefined) return;
     this.#nodes.delete(uid);
     for (const ref of node.owners) this.#leave(node, ref);
-    for (const dependent of node.dependents) this.#listener.check(dependent);
+    for (const dependent of node.dependents) {
+      const isInScope = node.namespace === '' || node.namespace === dependent.namespace;
+      if (node.observed && isInScope) dependent.deletedOwners = [...dependent.deletedOwners, uid];
+      this.#listener.check(dependent);
+    }
     for (const { uid: owner } of node.owners) {
       const above = this.#nodes.get(owner);
       if (above?.deletingDependents === true) this.#listener.check(above);
@@ -111,6 +117,7 @@ export class OwnerGraph {
     if (sameRefs(before, refs)) return;
     node.owners = refs;
     const now = new Map(refs.map((ref) => [ref.uid, ref]));
+    node.deletedOwners = node.deletedOwners.filter((uid) => now.has(uid));
     const old = new Map(before.map((ref) => [ref.uid, ref]));
     for (const ref of before) {
       const after = now.get(ref.uid);
@@ -186,8 +193,8 @@ function identityOf(object: KubeObject): Identity {
   return { uid, apiVersion: object.apiVersion, kind: object.kind, namespace, name };
 }
 
-function none(): { owners: readonly OwnerReference[]; dependents: Set<GraphNode> } {
-  return { owners: [], dependents: new Set() };
+function none(): Pick<GraphNode, 'owners' | 'deletedOwners' | 'dependents'> {
+  return { owners: [], deletedOwners: [], dependents: new Set() };
 }
 
 function sameRefs(a: readonly OwnerReference[], b: readonly OwnerReference[]): boolean {

@@ -23,6 +23,8 @@ interface Monitor {
   readonly resource: ServedResource;
   readonly informer: Informer;
   readonly stop: () => void;
+  /** Whether a CustomResourceDefinition has been seen for the resource. */
+  isCustom?: boolean;
 }
 
 export class Monitors implements Source {
@@ -42,7 +44,10 @@ export class Monitors implements Source {
   }
 
   follow(): () => void {
-    const soon = () => this.#arm(SETTLE_MS);
+    const soon = (definition: KubeObject) => {
+      for (const monitor of this.#monitors.values()) monitor.isCustom ||= defines(definition, monitor.resource);
+      this.#arm(SETTLE_MS);
+    };
     const unfollow = this.#definitions.onChange({ add: soon, update: soon, delete: soon });
     return () => {
       unfollow();
@@ -132,16 +137,19 @@ export class Monitors implements Source {
   }
 
   #drop(name: string): void {
-    const { resource, stop, informer } = this.#monitors.get(name)!;
+    const { resource, stop, informer, isCustom } = this.#monitors.get(name)!;
     stop();
     this.#monitors.delete(name);
     const { gvr, kind } = resource;
     this.#byKind.delete(`${gvr.group}/${kind}`);
-    // While its definition exists, the resource may only be unavailable. Without the definition its objects are gone.
-    const defined = this.#definitions.list().some(({ spec }) => spec.group === gvr.group && spec.names.kind === kind);
-    if (defined) return;
+    // Only a deleted definition proves that the objects are gone. Any other resource may be served again.
+    if (!isCustom || this.#definitions.list().some((definition) => defines(definition, resource))) return;
     for (const { metadata } of informer.list()) this.#graph.remove(metadata.uid ?? '');
   }
+}
+
+function defines({ spec }: KubeObject, { gvr, kind }: ServedResource): boolean {
+  return spec.group === gvr.group && spec.names.kind === kind;
 }
 
 function nameOf({ group, version, plural }: Gvr): string {
