@@ -3,19 +3,22 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Job, Pod } from '../../../src/kube/api/api-types.js';
 import { startGarbageCollector } from '../../../src/kube/controllers/garbage-collector/index.js';
-import { backoffIn, decide, wantedActive } from '../../../src/kube/controllers/job/decide.js';
+import { backoffIn } from '../../../src/kube/controllers/job/backoff.js';
+import { decide, wantedActive } from '../../../src/kube/controllers/job/decide.js';
 import { judge } from '../../../src/kube/controllers/job/failure-policy.js';
 import { startJobs } from '../../../src/kube/controllers/job/index.js';
 import { Indexes } from '../../../src/kube/controllers/job/indexes.js';
 import { TRACKING, tally } from '../../../src/kube/controllers/job/tally.js';
 import { expiryOf, startTtlAfterFinished } from '../../../src/kube/controllers/ttl-after-finished.js';
-import { EVENTS, JOBS, PODS } from '../../../src/kube/kit/index.js';
+import { EVENTS, JOBS, NAMESPACES, PODS } from '../../../src/kube/kit/index.js';
 import { check } from '../../support/vitest/fc.js';
 import { extended } from '../../support/vitest/tiers.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
 import { SkipClock } from '../support/skip-clock.js';
 
+/** Pods report their end this far ahead, so that no backoff passes by itself on a busy machine. */
+const SLACK_MS = 300_000;
 const TEMPLATE = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'x' }] } };
 
 function job(spec: object = {}, status: object = {}): Job {
@@ -108,6 +111,14 @@ describe('Job calculations', () => {
       1,
       'Failed DeadlineExceeded',
     ],
+    [
+      'a failure comes before a successPolicy that is met at the same time',
+      { completionMode: 'Indexed', completions: 2, backoffLimit: 0, successPolicy: { rules: [{ succeededCount: 1 }] } },
+      { completedIndexes: '0' },
+      [1, 1],
+      0,
+      'Failed BackoffLimitExceeded',
+    ],
     ['suspended', { activeDeadlineSeconds: 5, suspend: true }, { startTime: '1970-01-01T00:00:00Z' }, [0, 0], 1, null],
     [
       'a condition that is set stays set',
@@ -129,6 +140,7 @@ describe('Job calculations', () => {
     expect(wantedActive(job({ parallelism: 3, completions: 4 }), sum(2), 0)).toBe(2);
     expect(wantedActive(job({ parallelism: 3 }), sum(0), 0)).toBe(3);
     expect(wantedActive(job({ parallelism: 3 }), sum(1), 2)).toBe(2);
+    expect(wantedActive(job({ parallelism: 1 }), sum(1), 2)).toBe(2);
     const waits = [0, 1, 2, 3, 20].map((count) => backoffIn({ count, last: 1000 }, 1000));
     expect(waits).toEqual([0, 10_000, 20_000, 40_000, 600_000]);
   });
@@ -182,7 +194,7 @@ describe('the Job controller', () => {
   const end = async (name: string, phase: 'Succeeded' | 'Failed', pods = Number.POSITIVE_INFINITY, code = 1) => {
     for (const each of (await live(name)).slice(0, pods)) {
       const exitCode = phase === 'Failed' ? code : 0;
-      const finishedAt = new Date(clock.now()).toISOString().replace(/\.\d+/, '');
+      const finishedAt = new Date(clock.now() + SLACK_MS).toISOString().replace(/\.\d+/, '');
       const state = { terminated: { exitCode, finishedAt } };
       const containerStatuses = [{ name: 'c', image: 'x', imageID: '', ready: false, restartCount: 0, state }];
       await world.setStatus(PODS, 'default', each.metadata.name!, { phase, containerStatuses });
@@ -235,7 +247,7 @@ describe('the Job controller', () => {
     await end('bad', 'Failed');
     await world.until('a failure', async () => (await status('bad')).failed === 1);
     expect(await live('bad')).toHaveLength(0);
-    clock.skip(11_000);
+    clock.skip(SLACK_MS + 11_000);
     await count('bad', 1);
     await end('bad', 'Failed');
     const failed = await finished('bad', 'Failed');
@@ -257,6 +269,94 @@ describe('the Job controller', () => {
       'Failed DeadlineExceeded',
     ]);
     await world.until('no pods', async () => (await podsOf('late')).length === 0);
+  });
+
+  test('enforces the deadline of a Job whose pods are rejected', async () => {
+    const template = { spec: { ...TEMPLATE.spec, priorityClassName: 'missing' } };
+    await make('rejected', { activeDeadlineSeconds: 600, template });
+    await world.until('the start', async () => (await status('rejected')).startTime);
+    clock.skip(601_000);
+    expect((await finished('rejected', 'Failed')).conditions[0].reason).toBe('DeadlineExceeded');
+  });
+
+  /** Checks that a failed pod is replaced only after a backoff of this length. */
+  const replacedAfter = async (name: string, ms: number) => {
+    await world.until('a backoff', async () => !(await status(name)).active);
+    expect(await live(name)).toEqual([]);
+    clock.skip(SLACK_MS + ms);
+    await count(name, 1);
+    await world.until('the replacement to count', async () => (await status(name)).active === 1);
+  };
+  const start = async (name: string, spec: object) => {
+    await make(name, spec);
+    await world.until('active pods', async () => (await status(name)).active > 0);
+  };
+  const deletePods = (name: string) =>
+    world.client.resource(PODS).deleteCollection('default', { labelSelector: `job-name=${name}` });
+  const PER_INDEX = { completionMode: 'Indexed', completions: 1, backoffLimitPerIndex: 1 };
+
+  test('an ignored failure delays its index, but does not count against backoffLimitPerIndex', async () => {
+    const rules = [{ action: 'Ignore', onExitCodes: { operator: 'In', values: [42] } }];
+    await start('ignored', { ...PER_INDEX, podFailurePolicy: { rules } });
+    await end('ignored', 'Failed', 1, 42);
+    await replacedAfter('ignored', 10_000);
+    await end('ignored', 'Failed');
+    await replacedAfter('ignored', 20_000);
+    await end('ignored', 'Succeeded');
+    expect(await finished('ignored', 'Complete')).toMatchObject({ succeeded: 1, failed: 1 });
+  });
+
+  test.each([
+    ['index', PER_INDEX],
+    ['job', { backoffLimit: 1 }],
+  ])('a failed pod that is deleted still counts for the backoff and the limit of its %s', async (name, spec) => {
+    await start(name, spec);
+    await end(name, 'Failed');
+    await deletePods(name);
+    await world.until('the failure', async () => name === 'index' || (await status(name)).failed === 1);
+    await replacedAfter(name, 10_000);
+    await end(name, 'Failed');
+    expect(await finished(name, 'Failed')).toMatchObject({ failed: 2 });
+  });
+
+  test('a failed pod that awaits its replacement does not block the deletion of its namespace', async () => {
+    await world.create(NAMESPACES, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'brief' } });
+    await world.create(JOBS, { ...job(PER_INDEX), metadata: { name: 'j', namespace: 'brief' } });
+    await world.until('a pod', async () => (await world.list(PODS, 'brief')).length === 1);
+    await world.client.resource(NAMESPACES).delete('', 'brief');
+    await world.client.resource(PODS).deleteCollection('brief', {});
+    await expect.poll(() => world.list(PODS, 'brief')).toEqual([]);
+  });
+
+  test('replaces a pod that failed before any container started', async () => {
+    await start('unfit', {});
+    const [first] = await live('unfit');
+    await world.setStatus(PODS, 'default', first!.metadata.name!, { phase: 'Failed', reason: 'OutOfcpu' });
+    clock.skip(10_000);
+    await count('unfit', 1);
+  });
+
+  test('pods that a successPolicy stops do not count as failed', async () => {
+    const successPolicy = { rules: [{ succeededCount: 1 }] };
+    await start('leader', { completionMode: 'Indexed', completions: 3, parallelism: 3, successPolicy });
+    await end('leader', 'Succeeded', 1);
+    expect((await finished('leader', 'Complete')).failed ?? 0).toBe(0);
+  });
+
+  test('a pod that is stopped at the deadline counts as failed, even if it then exits with 0', async () => {
+    const template = { spec: { ...TEMPLATE.spec, nodeName: 'n' } };
+    await start('polite', { activeDeadlineSeconds: 600, podReplacementPolicy: 'Failed', template });
+    const name = (await live('polite'))[0]!.metadata.name!;
+    await world.heard(PODS, await world.setStatus(PODS, 'default', name, { phase: 'Running' }));
+    clock.skip(601_000);
+    await finished('polite', 'FailureTarget');
+    await world.setStatus(PODS, 'default', name, { phase: 'Succeeded' });
+    expect(await finished('polite', 'Failed')).toMatchObject({ failed: 1 });
+  });
+
+  test('the name of a pod keeps its index when the name of the Job is long', async () => {
+    await start('n'.repeat(60), PER_INDEX);
+    expect((await live('n'.repeat(60)))[0]?.metadata.name).toMatch(/^n{55}-0-.{5}$/);
   });
 
   test('runs an Indexed Job', async () => {

@@ -7,10 +7,6 @@ import { Indexes } from './indexes.js';
 import type { Tally } from './tally.js';
 import { isIndexed } from './tally.js';
 
-/** Backoff before the next pod after a failure. It doubles with each failure. */
-const BACKOFF_MS = 10_000;
-const BACKOFF_MAX_MS = 600_000;
-
 export interface Outcome {
   readonly type: 'Complete' | 'Failed';
   readonly reason: string;
@@ -28,8 +24,6 @@ export function decide(job: Job, sum: Tally, active: readonly Pod[], now: number
   }
   const { spec } = job;
   if (sum.fails !== undefined) return failed('PodFailurePolicy', sum.fails);
-  const byPolicy = matchesSuccessPolicy(job, sum);
-  if (byPolicy !== undefined) return complete('SuccessPolicy', `Matched rules at index ${byPolicy}`);
   const limit = spec.backoffLimit ?? 6;
   if (sum.failed > limit || isPastLimitByRestarts(job, active, limit)) {
     return failed('BackoffLimitExceeded', 'Job has reached the specified backoff limit');
@@ -46,6 +40,8 @@ export function decide(job: Job, sum: Tally, active: readonly Pod[], now: number
     if (lost > 0 && sum.completed.size + lost >= spec.completions!)
       return failed('FailedIndexes', 'Job has failed indexes');
   }
+  const byPolicy = matchesSuccessPolicy(job, sum);
+  if (byPolicy !== undefined) return complete('SuccessPolicy', `Matched rules at index ${byPolicy}`);
   const isDone =
     spec.completions === undefined || spec.completions === null
       ? sum.succeeded > 0 && active.length === 0
@@ -83,17 +79,9 @@ export function deadlineIn(job: Job, now: number): number | undefined {
   return Math.max(0, started + secondsToMs(activeDeadlineSeconds) - now);
 }
 
-/** Returns the ms until the next pod may be created. */
-export function backoffIn(failures: { count: number; last: number }, now: number): number {
-  if (failures.count === 0) return 0;
-  const wait = Math.min(BACKOFF_MAX_MS, BACKOFF_MS * 2 ** Math.min(30, failures.count - 1));
-  return Math.max(0, failures.last + wait - now);
-}
-
 /** Returns how many pods should run at once. */
 export function wantedActive(job: Job, sum: Tally, active: number): number {
   const { completions, parallelism = 1 } = job.spec;
-  if (completions === undefined || completions === null)
-    return sum.succeeded > 0 ? Math.min(active, parallelism) : parallelism;
+  if (completions === undefined || completions === null) return sum.succeeded > 0 ? active : parallelism;
   return Math.max(0, Math.min(parallelism, completions - sum.succeeded - sum.failedIndexes.size));
 }

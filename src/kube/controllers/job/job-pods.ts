@@ -6,21 +6,24 @@ import { podOfTemplate } from '../pod-control.js';
 import { byAge, isReady, podPhase } from '../pods.js';
 import { INDEX, indexOf } from './indexes.js';
 import type { Tally } from './tally.js';
-import { failuresOf, hasFailed, INDEX_FAILURES, TRACKING } from './tally.js';
+import { failureAnnotations, hasValidIndex, TRACKING } from './tally.js';
+
+/** The API server cuts a longer generateName, which would cut off the index. */
+const PREFIX_MAX = 58;
 
 /** @param index completion index, for Indexed Jobs */
-export function newPod(job: Job, index: number | undefined, pods: readonly Pod[]): Draft<Pod> {
+export function newPod(job: Job, index: number | undefined, sum: Tally): Draft<Pod> {
   const pod = podOfTemplate(job, job.spec.template);
   pod.metadata.finalizers = [...(pod.metadata.finalizers ?? []), TRACKING];
   if (index === undefined) return pod;
   const text = String(index);
   const { name = '' } = job.metadata;
-  pod.metadata.generateName = `${name}-${text}-`;
+  const suffix = `-${text}-`;
+  pod.metadata.generateName = name.slice(0, PREFIX_MAX - suffix.length) + suffix;
   pod.metadata.annotations = { ...pod.metadata.annotations, [INDEX]: text };
   pod.metadata.labels = { ...pod.metadata.labels, [INDEX]: text };
   if (job.spec.backoffLimitPerIndex !== undefined) {
-    const failures = pods.filter((each) => indexOf(each) === index && hasFailed(job, each)).map(failuresOf);
-    pod.metadata.annotations[INDEX_FAILURES] = String(Math.max(0, ...failures));
+    Object.assign(pod.metadata.annotations, failureAnnotations(job, sum.unreplaced.get(index)));
   }
   pod.spec.hostname = trimEnd(`${name}-${text}`.slice(0, 63), '-');
   const variable = {
@@ -52,9 +55,10 @@ export function missingIndexes(job: Job, sum: Tally, busy: readonly Pod[], count
  */
 export function excessPods(job: Job, sum: Tally, active: readonly Pod[]): Pod[] {
   const seen = new Set<number>();
-  return [...active].sort(byAge).filter((pod) => {
+  const mostProgressFirst = leastProgressFirst(active).reverse();
+  return mostProgressFirst.filter((pod) => {
     const index = indexOf(pod);
-    const needed = index >= 0 && index < (job.spec.completions ?? 0) && !sum.completed.has(index);
+    const needed = hasValidIndex(job, pod) && !sum.completed.has(index);
     if (!needed || sum.failedIndexes.has(index) || seen.has(index)) return true;
     seen.add(index);
     return false;

@@ -2,21 +2,28 @@ import type { Job, Pod } from '../../api/api-types.js';
 import { conditionOf, hasCondition, withCondition } from '../../api/conditions.js';
 import { timeText } from '../../api/time-text.js';
 import type { ControllerContext, Draft, EventRecorder, Source, WorkQueue } from '../../kit/index.js';
-import { controllerOf, JOBS, keyOf, orNull, PODS } from '../../kit/index.js';
+import { controllerOf, JOBS, keyOf, NAMESPACES, on, orNull, PODS, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isActive, isFinished, isReady, isTerminating } from '../pods.js';
 import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
+import { indexBackoffIn, RecentFailures } from './backoff.js';
 import type { Outcome } from './decide.js';
-import { backoffIn, deadlineIn, decide, wantedActive } from './decide.js';
+import { deadlineIn, decide, wantedActive } from './decide.js';
 import { excessPods, leastProgressFirst, missingIndexes, newPod } from './job-pods.js';
 import type { Tally } from './tally.js';
-import { isIndexed, isTracked, recentFailures, TRACKING, tally } from './tally.js';
+import { hasFailed, isIndexed, isTracked, TRACKING, tally } from './tally.js';
 
 /** Limit for pods created or deleted in one sync. */
 const BURST = 500;
 const MANAGER = 'kubernetes.io/job-controller';
+
+interface PodChanges {
+  readonly create?: readonly Draft<Pod>[];
+  /** These pods are not needed, so they do not count as failed. */
+  readonly remove?: readonly Pod[];
+}
 
 export function isJobFinished(job: Job): boolean {
   return hasCondition(job, 'Complete') || hasCondition(job, 'Failed');
@@ -32,6 +39,8 @@ export class JobSync {
   readonly #pods: Children<Job, Pod>;
   /** With an older status, pods would be counted again. */
   readonly #jobs: Written<Job>;
+  /** By uid of the Job. */
+  readonly #failures = new Map<string, RecentFailures>();
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     this.#context = context;
@@ -43,29 +52,47 @@ export class JobSync {
     const { expectations } = this.#control;
     const children = context.informers.of(PODS);
     this.#pods = new Children(context, { children, owners, kind: 'Job', expectations });
-    this.sources = [this.#control.ownersFrom(owners), this.#jobs, this.#pods];
+    const deletedJobs = on(owners, (job, { isDeleted }) => {
+      if (isDeleted) this.#failures.delete(job.metadata.uid ?? '');
+      return [];
+    });
+    const deletedNamespaces = on(context.informers.of(NAMESPACES), (namespace) =>
+      isTerminating(namespace) ? owners.list(namespace.metadata.name).map(keyOf) : [],
+    );
+    this.sources = [this.#control.ownersFrom(owners), this.#jobs, this.#pods, deletedJobs, deletedNamespaces];
   }
 
   async sync(key: string): Promise<void> {
     const job = this.#jobs.get(key);
     if (job === undefined || (job.spec.managedBy ?? MANAGER) !== MANAGER) return;
     const fulfilled = this.#control.expectations.fulfilled(key);
+    const { namespace = '', uid = '' } = job.metadata;
+    const failures = this.#failures.get(uid) ?? new RecentFailures();
+    this.#failures.set(uid, failures);
     const pods = await this.#claim(job);
-    if (isTerminating(job) || isJobFinished(job)) {
+    // A terminating namespace deletes its Jobs only when all its pods are gone.
+    const within = this.#context.informers.of(NAMESPACES).get('', namespace);
+    if (isTerminating(job) || isJobFinished(job) || (within !== undefined && isTerminating(within))) {
       // Our finalizer would block the deletion of these pods, which no longer need to be counted.
       await Promise.all(pods.filter((pod) => isTracked(pod)).map((pod) => this.release(pod)));
       return;
     }
     const now = this.#context.clock.now();
-    const sum = tally(job, pods);
+    failures.record(job, pods);
+    let sum = tally(job, pods);
     const active = pods.filter(isActive);
     const outcome = decide(job, sum, active, now);
-    const running =
-      outcome === null ? await this.#manage(key, job, sum, pods, fulfilled) : await this.#end(job, active);
+    if (outcome !== null) {
+      await this.#stopPods(job, outcome, pods);
+      if (fulfilled) sum = tally(job, pods, outcome.type);
+    }
+    const { create = [], remove = [] } = outcome === null && fulfilled ? this.#plan(job, sum, pods, failures) : {};
+    const { created, error } = await this.#control.change(job, create, remove, (pod) => this.release(pod));
+    const removed = error === null ? remove.length : 0;
+    const running = outcome === null ? active.length + created - removed : 0;
     const status = this.#status(job, sum, pods, running, outcome, fulfilled);
     const changed = { ...job, status };
     if (!sameStatus(job.status, status)) {
-      const { namespace = '' } = job.metadata;
       const written = await this.#context.client.resource(JOBS).update(namespace, changed, 'status');
       this.#jobs.put(written);
       this.#recordEvents(job, written);
@@ -73,6 +100,8 @@ export class JobSync {
     await Promise.all(sum.release.map((pod) => this.release(pod)));
     const deadline = deadlineIn(changed, now);
     if (deadline !== undefined && outcome === null) this.#queue.addAfter(key, deadline + 1);
+    // Thrown last: a Job whose pods are rejected still has to count its finished pods and to meet its deadline.
+    if (error !== null) throw error;
   }
 
   /** Removes our finalizer from a pod. */
@@ -100,49 +129,40 @@ export class JobSync {
     return pods;
   }
 
-  /** @returns number of active pods afterwards */
-  async #manage(key: string, job: Job, sum: Tally, pods: readonly Pod[], fulfilled: boolean): Promise<number> {
+  /** Decides which pods to create or delete now, and queues the Job for the end of each backoff. */
+  #plan(job: Job, sum: Tally, pods: readonly Pod[], failures: RecentFailures): PodChanges {
     const active = pods.filter(isActive);
-    if (!fulfilled) return active.length;
-    const remove = async (surplus: readonly Pod[]) => {
-      await this.#change(job, [], surplus);
-      return active.length - surplus.length;
-    };
-    if (job.spec.suspend === true) return remove(active);
+    if (job.spec.suspend === true) return { remove: active };
     const wanted = wantedActive(job, sum, active.length);
     const surplus = isIndexed(job) ? excessPods(job, sum, active) : [];
     const rest = active.filter((pod) => !surplus.includes(pod));
     surplus.push(...leastProgressFirst(rest).slice(0, Math.max(0, rest.length - wanted)));
-    if (surplus.length > 0) return remove(surplus.slice(0, BURST));
+    if (surplus.length > 0) return { remove: surplus.slice(0, BURST) };
     // With podReplacementPolicy Failed, a terminating pod is replaced only when it has ended.
     const going = pods.filter((pod) => isTerminating(pod) && !isFinished(pod));
     const busy = job.spec.podReplacementPolicy === 'Failed' ? [...active, ...going] : active;
     const missing = Math.min(BURST, wanted - busy.length);
-    if (missing <= 0) return active.length;
+    if (missing <= 0) return {};
     const now = this.#context.clock.now();
-    const wait = job.spec.backoffLimitPerIndex === undefined ? backoffIn(recentFailures(job, pods, now), now) : 0;
-    if (wait > 0) {
-      this.#queue.addAfter(key, wait);
-      return active.length;
-    }
     const indexes = isIndexed(job)
       ? missingIndexes(job, sum, busy, missing)
       : Array<undefined>(missing).fill(undefined);
-    const drafts = indexes.map((index) => newPod(job, index, pods));
-    return active.length + (await this.#change(job, drafts, []));
+    const isPerIndex = job.spec.backoffLimitPerIndex !== undefined;
+    const waits = indexes.map((index) =>
+      isPerIndex ? indexBackoffIn(sum.unreplaced.get(index!), now) : failures.backoffIn(now),
+    );
+    const next = soonest(waits);
+    if (next !== undefined) this.#queue.addAfter(keyOf(job), next);
+    return { create: indexes.filter((_, i) => waits[i] === 0).map((index) => newPod(job, index, sum)) };
   }
 
-  /** Creates pods, or deletes some that are not needed, without counting them as failed. @returns number of new pods */
-  async #change(job: Job, create: readonly Draft<Pod>[], remove: readonly Pod[]): Promise<number> {
-    const { created, error } = await this.#control.change(job, create, remove, (pod) => this.release(pod));
-    if (error !== null) throw error;
-    return created;
-  }
-
-  /** Stops the remaining pods of a Job that has ended. They count as failed. */
-  async #end(job: Job, active: readonly Pod[]): Promise<number> {
-    await Promise.all(active.map((pod) => this.#control.delete(job, pod)));
-    return 0;
+  /** Stops the remaining pods of a Job that has ended. A Job that succeeded releases them first, uncounted. */
+  async #stopPods(job: Job, outcome: Outcome, pods: readonly Pod[]): Promise<void> {
+    if (outcome.type === 'Complete') {
+      const unneeded = pods.filter((pod) => isTracked(pod) && !isFinished(pod) && !hasFailed(job, pod));
+      await Promise.all(unneeded.map((pod) => this.release(pod)));
+    }
+    await Promise.all(pods.filter(isActive).map((pod) => this.#control.delete(job, pod)));
   }
 
   /**

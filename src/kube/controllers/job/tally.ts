@@ -6,13 +6,13 @@
  * Source: Kubernetes Jobs, tracking with finalizers.
  */
 import type { Job, Pod } from '../../api/api-types.js';
-import { conditionOf } from '../../api/conditions.js';
-import { isFinished, isTerminating, podPhase } from '../pods.js';
+import { isActive, isTerminating, podPhase } from '../pods.js';
 import { judge } from './failure-policy.js';
 import { Indexes, indexOf } from './indexes.js';
 
 export const TRACKING = 'batch.kubernetes.io/job-tracking';
-export const INDEX_FAILURES = 'batch.kubernetes.io/job-index-failure-count';
+const INDEX_FAILURES = 'batch.kubernetes.io/job-index-failure-count';
+const INDEX_IGNORED_FAILURES = 'batch.kubernetes.io/job-index-ignored-failure-count';
 
 export interface Tally {
   /** Values for status.succeeded and status.failed. */
@@ -20,11 +20,16 @@ export interface Tally {
   readonly uncounted: { succeeded: string[]; failed: string[] };
   readonly completed: Indexes;
   readonly failedIndexes: Indexes;
-  /** Totals, including pods that are only listed by uid so far. */
+  /** Totals, including pods that are only listed by uid so far, or that await their replacement. */
   readonly succeeded: number;
   readonly failed: number;
   /** Pods whose finalizer may be removed once the status is written. */
   readonly release: Pod[];
+  /**
+   * With backoffLimitPerIndex, the last failed pod of each index that awaits a retry. Only its annotations record the
+   * failures of the index, so it keeps our finalizer, and stays out of the status, until its replacement exists.
+   */
+  readonly unreplaced: ReadonlyMap<number, Pod>;
   /** Message of the failure policy rule that fails the Job, if one matches. */
   readonly fails: string | undefined;
 }
@@ -42,18 +47,31 @@ export function hasFailed(job: Job, pod: Pod): boolean {
   const phase = podPhase(pod);
   if (phase === 'Failed') return true;
   if (!isTerminating(pod) || phase === 'Succeeded') return false;
-  return job.spec.podReplacementPolicy !== 'Failed' || phase === 'Pending';
+  return job.spec.podReplacementPolicy !== 'Failed' || (phase === 'Pending' && !pod.spec.nodeName);
 }
 
-/** Returns how often the pod's index has failed, including this pod. */
-export function failuresOf(pod: Pod): number {
-  return Number(pod.metadata.annotations?.[INDEX_FAILURES] ?? 0) + 1;
+function countIn(pod: Pod, annotation: string): number {
+  return Number(pod.metadata.annotations?.[annotation]) || 0;
 }
 
-export function tally(job: Job, pods: readonly Pod[]): Tally {
+/** Returns which attempt at its index the pod is, from 1. */
+export function attemptOf(pod: Pod): number {
+  return countIn(pod, INDEX_FAILURES) + countIn(pod, INDEX_IGNORED_FAILURES) + 1;
+}
+
+/** Returns the annotations that pass the failures of an index on to its next pod. */
+export function failureAnnotations(job: Job, replaced: Pod | undefined): Record<string, string> {
+  if (replaced === undefined) return { [INDEX_FAILURES]: '0' };
+  const isIgnored = judge(job, replaced).action === 'Ignore';
+  const failures = countIn(replaced, INDEX_FAILURES) + (isIgnored ? 0 : 1);
+  const ignored = attemptOf(replaced) - failures;
+  return { [INDEX_FAILURES]: String(failures), ...(ignored > 0 && { [INDEX_IGNORED_FAILURES]: String(ignored) }) };
+}
+
+/** @param ending how the Job ends, if that is decided. A Job that fails counts its unfinished pods as failed. */
+export function tally(job: Job, pods: readonly Pod[], ending?: 'Complete' | 'Failed'): Tally {
   const { status } = job;
   const indexed = isIndexed(job);
-  const limit = indexed ? (job.spec.completions ?? 0) : 0;
   const tracked = new Map(pods.filter(isTracked).map((pod) => [pod.metadata.uid ?? '', pod]));
   const counted = { succeeded: indexed ? 0 : (status.succeeded ?? 0), failed: status.failed ?? 0 };
   const uncounted = { succeeded: [] as string[], failed: [] as string[] };
@@ -63,58 +81,59 @@ export function tally(job: Job, pods: readonly Pod[]): Tally {
       else counted[how]++;
     }
   }
-  const completed = Indexes.parse(status.completedIndexes, limit);
-  const failedIndexes = Indexes.parse(status.failedIndexes, limit);
+  const { completed, failedIndexes } = endedIndexes(job, [...tracked.values()]);
+  const unreplaced = ending === undefined ? lastFailures(job, pods, [completed, failedIndexes]) : new Map();
   const known = new Set([...uncounted.succeeded, ...uncounted.failed]);
   const release: Pod[] = [];
   let fails: string | undefined;
+  let unlistedFailures = 0;
   for (const [uid, pod] of tracked) {
-    const index = indexOf(pod);
-    if (known.has(uid)) release.push(pod);
-    else if (podPhase(pod) === 'Succeeded') {
+    const hasSucceeded = podPhase(pod) === 'Succeeded';
+    if (!hasSucceeded && !hasFailed(job, pod) && !known.has(uid) && ending !== 'Failed') continue;
+    const isKept = unreplaced.get(indexOf(pod)) === pod;
+    if (!isKept) release.push(pod);
+    if (known.has(uid) || (indexed && !hasValidIndex(job, pod))) continue;
+    if (hasSucceeded) {
       if (!indexed) uncounted.succeeded.push(uid);
-      else if (index >= 0 && index < limit) completed.add(index);
-      release.push(pod);
-    } else if (hasFailed(job, pod)) {
-      const verdict = judge(job, pod);
-      if (verdict.action === 'FailJob') fails ??= verdict.message;
-      if (verdict.action !== 'Ignore') {
-        uncounted.failed.push(uid);
-        const perIndex = job.spec.backoffLimitPerIndex;
-        const isTooMuch = perIndex !== undefined && failuresOf(pod) > perIndex;
-        const isIndexLost = verdict.action === 'FailIndex' || isTooMuch;
-        if (isIndexLost && index >= 0 && index < limit && !completed.has(index)) failedIndexes.add(index);
-      }
-      release.push(pod);
+      continue;
     }
+    const verdict = judge(job, pod);
+    if (verdict.action === 'FailJob') fails ??= verdict.message;
+    if (verdict.action === 'Ignore') continue;
+    if (isKept) unlistedFailures++;
+    else uncounted.failed.push(uid);
   }
   if (indexed) counted.succeeded = completed.size;
-  return {
-    counted,
-    uncounted,
-    completed,
-    failedIndexes: failedIndexes.without(completed),
-    succeeded: counted.succeeded + uncounted.succeeded.length,
-    failed: counted.failed + uncounted.failed.length,
-    release,
-    fails,
-  };
+  const succeeded = counted.succeeded + uncounted.succeeded.length;
+  const failed = counted.failed + uncounted.failed.length + unlistedFailures;
+  return { counted, uncounted, completed, failedIndexes, succeeded, failed, release, unreplaced, fails };
 }
 
-/** Returns when a pod ended, in ms. */
-export function endedAt(pod: Pod, now: number): number {
-  const statuses = pod.status.containerStatuses ?? [];
-  const ends = statuses.map(({ state }) => Date.parse(state?.terminated?.finishedAt ?? '')).filter((at) => at > 0);
-  if (ends.length > 0) return Math.max(...ends);
-  const told = pod.metadata.deletionTimestamp ?? conditionOf(pod, 'Ready')?.lastTransitionTime;
-  return Math.min(now, Date.parse(told ?? '') || now);
+export function hasValidIndex(job: Job, pod: Pod): boolean {
+  return isIndexed(job) && indexOf(pod) >= 0 && indexOf(pod) < (job.spec.completions ?? 0);
 }
 
-/** Returns the number of failures since the last success, and the time of the latest. */
-export function recentFailures(job: Job, pods: readonly Pod[], now: number): { count: number; last: number } {
-  const over = pods.filter((pod) => isFinished(pod) || hasFailed(job, pod));
-  const ends = over.map((pod) => ({ at: endedAt(pod, now), failed: hasFailed(job, pod) }));
-  const success = Math.max(0, ...ends.filter((end) => !end.failed).map(({ at }) => at));
-  const failures = ends.filter((end) => end.failed && end.at > success);
-  return { count: failures.length, last: Math.max(0, ...failures.map(({ at }) => at)) };
+function endedIndexes(job: Job, tracked: readonly Pod[]): Pick<Tally, 'completed' | 'failedIndexes'> {
+  const { completions = 0, backoffLimitPerIndex } = job.spec;
+  const completed = Indexes.parse(job.status.completedIndexes, completions);
+  const failed = Indexes.parse(job.status.failedIndexes, completions);
+  for (const pod of tracked.filter((each) => hasValidIndex(job, each))) {
+    if (podPhase(pod) === 'Succeeded') completed.add(indexOf(pod));
+    if (backoffLimitPerIndex === undefined || !hasFailed(job, pod)) continue;
+    const { action } = judge(job, pod);
+    const isPastLimit = action !== 'Ignore' && countIn(pod, INDEX_FAILURES) >= backoffLimitPerIndex;
+    if (action === 'FailIndex' || isPastLimit) failed.add(indexOf(pod));
+  }
+  return { completed, failedIndexes: failed.without(completed) };
+}
+
+/** Returns the last failed pod of each index that has not ended and has no active pod. */
+function lastFailures(job: Job, pods: readonly Pod[], ended: readonly Indexes[]): Map<number, Pod> {
+  if (job.spec.backoffLimitPerIndex === undefined) return new Map();
+  const active = new Set(pods.filter(isActive).map(indexOf));
+  const failed = pods
+    .filter((pod) => isTracked(pod) && hasFailed(job, pod) && hasValidIndex(job, pod))
+    .filter((pod) => !active.has(indexOf(pod)) && !ended.some((indexes) => indexes.has(indexOf(pod))))
+    .sort((a, b) => attemptOf(a) - attemptOf(b));
+  return new Map(failed.map((pod) => [indexOf(pod), pod]));
 }
