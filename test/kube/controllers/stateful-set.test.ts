@@ -5,7 +5,7 @@ import type { KubeObject } from '../../../src/kube/api/object.js';
 import { claimOwners } from '../../../src/kube/controllers/stateful-set/identity.js';
 import { startStatefulSets } from '../../../src/kube/controllers/stateful-set/index.js';
 import { NumberedPods } from '../../../src/kube/controllers/stateful-set/numbered-pods.js';
-import { plan } from '../../../src/kube/controllers/stateful-set/plan.js';
+import { plan, setStatus } from '../../../src/kube/controllers/stateful-set/plan.js';
 import type { ControllerContext } from '../../../src/kube/kit/index.js';
 import {
   ApiStatusError,
@@ -17,6 +17,7 @@ import {
 } from '../../../src/kube/kit/index.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { TestKubelet } from '../support/test-kubelet.js';
+import { ToldApi } from '../support/told-api.js';
 
 const NOW = Date.parse('2026-01-01T00:00:00Z');
 
@@ -86,6 +87,18 @@ describe('StatefulSet planning', () => {
     ['an update waits until the last pod is healthy', {}, '0 1 2!b', 'b', ''],
     ['an update continues with the next pod', {}, '0 1 2b', 'b', '-1'],
     ['an unhealthy old pod is still replaced', parallel, '0 1 2!', 'b', '-2'],
+    ['a parallel update waits while a lower pod is unavailable', parallel, '0!b 1 2', 'b', ''],
+    ['a parallel update waits while a lower pod is missing', parallel, '1 2', 'b', '+0u'],
+    ['a parallel update replaces all unavailable old pods first', parallel, '0! 1! 2', 'b', '-1 -0'],
+    ['a parallel update waits for a pod below the partition', { ...parallel, ...partition(1) }, '0! 1 2', 'b', ''],
+    [
+      'a parallel update without a partition recreates no old pod',
+      { ...parallel, updateStrategy: {} },
+      '1 2',
+      'b',
+      '+0u',
+    ],
+    ['a surplus pod need not become available first', { replicas: 0, minReadySeconds: 10 ** 9 }, '0', 'a', '-0'],
     ['above the partition', partition(2), '0 1 2b', 'b', ''],
     ['missing below the partition', partition(2), '1 2b', 'b', '+0c'],
     ['missing above the partition', partition(1), '0', 'b', '+1u'],
@@ -94,6 +107,22 @@ describe('StatefulSet planning', () => {
     ['after minReadySeconds', { minReadySeconds: 10 ** 9 }, '0', 'a', ''],
   ])('%s', (_, spec, text, update, expected) => {
     expect(steps(spec, text, update)).toBe(expected);
+  });
+
+  test('OnDelete advances currentRevision once all pods are replaced', () => {
+    const input = { set: set({ updateStrategy: { type: 'OnDelete' } }), current: 'a', update: 'b', now: NOW };
+    expect(setStatus({ ...input, pods: pods('0 1b 2b') }, 0).currentRevision).toBe('a');
+    expect(setStatus({ ...input, pods: pods('0b 1b 2b') }, 0).currentRevision).toBe('b');
+  });
+
+  test('creates no pod on a claim that is about to be collected with the previous pod', async () => {
+    const claim = { metadata: { name: 'data-db-0', ownerReferences: [{ kind: 'Pod', name: 'db-0', uid: 'gone' }] } };
+    const api = new ToldApi({});
+    const context = { client: api.client, informers: { of: () => ({ get: () => claim }) } };
+    const numbered = new NumberedPods(context as unknown as ControllerContext, { event() {} });
+    const owner = set({ volumeClaimTemplates: [{ metadata: { name: 'data' } }] });
+    await expect(numbered.create(owner, pods('0')[0]!)).rejects.toThrow('pvc data-db-0 is being deleted');
+    expect(api.writes).toEqual([]);
   });
 
   test('sets the owners of a claim', () => {

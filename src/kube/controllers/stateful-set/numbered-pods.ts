@@ -12,6 +12,12 @@ import {
 import { isTerminating } from '../pods.js';
 import { claimOwners, claimsOf, hasIdentity, ordinalOf, withIdentity } from './identity.js';
 
+/** Whether the claim is being deleted, or will be collected because it belongs to an earlier pod of this name. */
+function isGoing(claim: PersistentVolumeClaim, { metadata }: Draft<Pod>): boolean {
+  const owner = claim.metadata.ownerReferences?.find(({ kind, name }) => kind === 'Pod' && name === metadata.name);
+  return isTerminating(claim) || (owner !== undefined && owner.uid !== metadata.uid);
+}
+
 /** Creates, repairs and deletes numbered pods and their claims, and reports this in Events. */
 export class NumberedPods {
   readonly #pods: ResourceClient<Pod>;
@@ -82,7 +88,7 @@ export class NumberedPods {
       const { namespace = '', name } = claim.metadata;
       const known = this.#claim(claim);
       // Wait until the old claim is gone: the pod needs a new one of the same name.
-      if (known !== undefined && isTerminating(known)) throw new Error(`pvc ${name} is being deleted`);
+      if (known !== undefined && isGoing(known, pod)) throw new Error(`pvc ${name} is being deleted`);
       if (known !== undefined) continue;
       const where = `Pod ${pod.metadata.name} in StatefulSet ${set.metadata.name}`;
       const owners = claimOwners(set, claim, undefined, false);
@@ -94,7 +100,7 @@ export class NumberedPods {
         if (isAlreadyExists(err)) {
           // The informer does not show this claim yet. Read it live, as it may be being deleted.
           const there = await orNull(this.#claims.get(namespace, name ?? ''));
-          if (there === null || isTerminating(there)) throw new Error(`pvc ${name} is being deleted`);
+          if (there === null || isGoing(there, pod)) throw new Error(`pvc ${name} is being deleted`);
           continue;
         }
         this.#failed(set, 'FailedCreate', `create Claim ${name} for ${where} failed error`, err);

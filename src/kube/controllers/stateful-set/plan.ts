@@ -1,6 +1,6 @@
 /** Plans the next steps of a StatefulSet as values. Uses neither client nor clock (Kubernetes StatefulSet). */
 import type { Pod, StatefulSet } from '../../api/api-types.js';
-import { isAvailable, isFinished, isRunningAndReady, isTerminating, podPhase } from '../pods.js';
+import { isActive, isAvailable, isFinished, isRunningAndReady, isTerminating, podPhase } from '../pods.js';
 import { REVISION_HASH } from '../revisions/history.js';
 import { ordinalOf, startOf } from './identity.js';
 
@@ -46,11 +46,10 @@ export function plan(input: PlanInput): Step[] {
     .filter(([ordinal]) => ordinal < start || ordinal >= start + count)
     .sort(([a], [b]) => b - a)
     .map(([, pod]) => pod);
-  const isHealthy = (pod: Pod) => isRunningAndReady(pod) && !isTerminating(pod);
-  const available = (pod: Pod) => isHealthy(pod) && isAvailable(pod, set.spec.minReadySeconds, now);
-  const firstUnhealthy = [...kept.filter((pod) => pod !== undefined), ...[...condemned].reverse()].find(
-    (pod) => !isHealthy(pod),
-  );
+  const available = (pod: Pod) =>
+    isRunningAndReady(pod) && !isTerminating(pod) && isAvailable(pod, set.spec.minReadySeconds, now);
+  const existing = kept.filter((pod) => pod !== undefined);
+  const firstUnavailable = [...existing, ...[...condemned].reverse()].find((pod) => !available(pod));
 
   for (const [i, pod] of kept.entries()) {
     if (pod === undefined) {
@@ -77,23 +76,20 @@ export function plan(input: PlanInput): Step[] {
       if (monotonic) return steps;
       continue;
     }
-    // An unavailable pod blocks the deletion of others, but the first unhealthy one may be deleted itself.
-    if (monotonic && !available(pod) && pod !== firstUnhealthy) return steps;
+    // An unavailable pod blocks the deletion of others, but the first unavailable one may be deleted itself.
+    if (monotonic && !available(pod) && pod !== firstUnavailable) return steps;
     steps.push({ do: 'delete', pod });
     if (monotonic) return steps;
   }
   if (set.spec.updateStrategy?.type === 'OnDelete') return steps;
   const partition = set.spec.updateStrategy?.rollingUpdate?.partition ?? 0;
-  for (let i = count - 1; i >= partition; i--) {
-    const pod = numbered.get(start + i);
-    // Missing and finished pods are being recreated, from the right revision: wait for them.
-    if (pod === undefined || isFinished(pod)) return steps;
-    if (pod.metadata.labels?.[REVISION_HASH] !== input.update && !isTerminating(pod)) {
-      steps.push({ do: 'delete', pod });
-      return steps;
-    }
-    if (!available(pod)) return steps;
-  }
+  const outdated = existing
+    .filter((pod) => ordinalOf(set, pod) >= start + partition && isActive(pod) && !isOf(pod, input.update))
+    .reverse();
+  // Replacing an unavailable pod costs nothing. An available one may go only while all others are available.
+  const isWhole = existing.length === count && existing.every(available);
+  const replaced = isWhole ? outdated.slice(0, 1) : outdated.filter((pod) => !available(pod));
+  for (const pod of replaced) steps.push({ do: 'delete', pod });
   return steps;
 }
 
@@ -101,8 +97,9 @@ export function plan(input: PlanInput): Step[] {
 function revisionFor({ set, pods, current, update }: PlanInput, ordinal: number): 'current' | 'update' {
   const strategy = set.spec.updateStrategy;
   if (strategy?.type === 'OnDelete' || current === update) return 'update';
-  const { rollingUpdate } = strategy ?? {};
-  const bound = rollingUpdate?.partition ?? pods.filter((pod) => isOf(pod, current)).length;
+  // Only an ordered update keeps its old pods at the lowest ordinals.
+  const notReached = set.spec.podManagementPolicy === 'Parallel' ? 0 : pods.filter((pod) => isOf(pod, current)).length;
+  const bound = strategy?.rollingUpdate?.partition ?? notReached;
   return ordinal < startOf(set) + bound ? 'current' : 'update';
 }
 
@@ -127,8 +124,7 @@ export function setStatus({ set, pods, current, update, now }: PlanInput, collis
   };
   // The rollout is complete: the update revision becomes the current one.
   const { replicas, readyReplicas, updatedReplicas } = status;
-  const over =
-    set.spec.updateStrategy?.type !== 'OnDelete' && updatedReplicas === replicas && readyReplicas === replicas;
+  const over = updatedReplicas === replicas && readyReplicas === replicas;
   return over && replicas === (set.spec.replicas ?? 0)
     ? { ...status, currentReplicas: updatedReplicas, currentRevision: update }
     : status;
