@@ -1,9 +1,9 @@
 // @module-tag extended
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { DaemonSet, Node, Pod } from '../../../src/kube/api/api-types.js';
-import { eligibility, nodeOf } from '../../../src/kube/controllers/daemon-set/eligible.js';
+import { daemonPod, eligibility, nodeOf } from '../../../src/kube/controllers/daemon-set/eligible.js';
 import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.js';
-import { rolling } from '../../../src/kube/controllers/daemon-set/plan.js';
+import { daemonStatus, placement, rolling } from '../../../src/kube/controllers/daemon-set/plan.js';
 import { CONTROLLER_REVISIONS, DAEMON_SETS, EVENTS, NODES, PODS } from '../../../src/kube/kit/index.js';
 import { KubeWorld } from '../support/kube-world.js';
 import { TestKubelet } from '../support/test-kubelet.js';
@@ -80,16 +80,46 @@ describe('DaemonSet planning', () => {
     expect(eligibility(set('d', template), at)).toEqual({ run, stay });
   });
 
+  const pod = (at: string, hash: string, ready = true) =>
+    ({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: `${at}${hash}`, labels: { 'controller-revision-hash': hash } },
+      spec: { nodeName: at },
+      status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }] },
+    }) as unknown as Pod;
+  const SURGING = { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } } };
+
+  test.each([
+    ['without', {}],
+    ['with', SURGING],
+  ])('an update %s surge removes the old pod from a node that gets no new one', (_, strategy) => {
+    const nodes = [node('a'), node('b', {}, [taint('k', 'NoSchedule')])];
+    const step = (...pods: Pod[]) => rolling({ set: set('d', {}, strategy), nodes, pods, hash: '2', now: 0 });
+    const old = pod('b', '1');
+    expect(step(pod('a', '2'), old)).toMatchObject({ create: [], remove: [old] });
+    expect(step(pod('a', '2', false), old)).toMatchObject({ create: [], remove: [] });
+  });
+
+  test('a terminating pod holds its node until it has ended, unless the set may surge', () => {
+    const going = pod('a', '1');
+    going.metadata.deletionTimestamp = '2026-01-01T00:00:00Z';
+    const input = { set: set('d'), nodes: [node('a')], pods: [going], hash: '1', now: 0 };
+    expect(placement(input).create).toEqual([]);
+    expect(placement({ ...input, set: set('d', {}, SURGING) }).create).toEqual(['a']);
+    expect(daemonStatus(input, 0).currentNumberScheduled).toBe(1);
+    going.status.phase = 'Failed';
+    expect(placement(input).create).toEqual(['a']);
+  });
+
+  test('a daemon pod tolerates an unreachable node for ever, whatever its template says', () => {
+    const always = { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' };
+    const { spec } = daemonPod(set('d', { tolerations: [{ ...always, tolerationSeconds: 30 }] }), 'a', '1');
+    expect(spec.tolerations?.filter(({ key }) => key === always.key)).toEqual([always]);
+  });
+
   test('plans one step of a rolling update', () => {
     const nodes = ['a', 'b', 'c', 'd'].map((name) => node(name));
-    const pod = (at: string, hash: string, ready = true) =>
-      ({
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata: { name: `${at}${hash}`, labels: { 'controller-revision-hash': hash } },
-        spec: { nodeName: at },
-        status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }] },
-      }) as unknown as Pod;
     const step = (rollingUpdate: object, ...pods: Pod[]) => {
       const daemon = set('d', {}, { updateStrategy: { type: 'RollingUpdate', rollingUpdate } });
       const { create, remove } = rolling({ set: daemon, nodes, pods, hash: '2', now: 0 });

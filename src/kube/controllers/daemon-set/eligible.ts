@@ -39,10 +39,10 @@ export function daemonPod(set: DaemonSet, node: string, hash: string): Draft<Pod
   const { spec } = pod;
   const own = spec.tolerations ?? [];
   const wanted = spec.hostNetwork === true ? [...TOLERATED, TOLERATED_OF_HOST] : TOLERATED;
-  const missing = wanted.filter(
-    (one) => !own.some((t) => t.key === one.key && t.operator === one.operator && t.effect === one.effect && !t.value),
-  );
-  spec.tolerations = [...own, ...missing];
+  // These replace the template's own, whose tolerationSeconds would get the pod evicted.
+  const isReplaced = ({ key, operator, effect }: Toleration) =>
+    wanted.some((other) => other.key === key && other.operator === operator && other.effect === effect);
+  spec.tolerations = [...own.filter((toleration) => !isReplaced(toleration)), ...wanted];
   // Replaces the template's terms, which eligibility() has already checked for this node.
   const here = { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] };
   spec.affinity = {

@@ -1,7 +1,7 @@
 /** Plans the next actions of a DaemonSet as values: pods to delete, and nodes that get one (Kubernetes DaemonSet). */
 import type { DaemonSet, Node, Pod } from '../../api/api-types.js';
 import { scaledValue } from '../int-or-percent.js';
-import { byAge, isAvailable, isFinished, isReady, isTerminating } from '../pods.js';
+import { byAge, isActive, isAvailable, isFinished, isReady, isTerminating } from '../pods.js';
 import { REVISION_HASH } from '../revisions/history.js';
 import { eligibility, nodeOf } from './eligible.js';
 
@@ -27,7 +27,7 @@ export function byNode(pods: readonly Pod[]): Map<string, Pod[]> {
   const map = new Map<string, Pod[]>();
   for (const pod of pods) {
     const node = nodeOf(pod);
-    if (node === undefined) continue;
+    if (node === undefined || (isFinished(pod) && isTerminating(pod))) continue;
     const there = map.get(node);
     if (there === undefined) map.set(node, [pod]);
     else there.push(pod);
@@ -52,11 +52,11 @@ export function placement(input: PlanInput): Plan {
       plan.remove.push(...there.filter((pod) => !isTerminating(pod)));
       continue;
     }
-    // A terminating pod keeps its place until it is gone: two daemons on one node may conflict.
     const ended = there.filter((pod) => isFinished(pod) && !isTerminating(pod));
     plan.ended.push(...ended);
     const living = there.filter((pod) => !isFinished(pod) && !isTerminating(pod));
-    if (there.length === 0) {
+    // Without surge, a terminating pod keeps its place until it has ended: two daemons on one node may conflict.
+    if (surge ? there.every(isTerminating) : there.length === 0) {
       if (run) plan.create.push(name);
       continue;
     }
@@ -108,18 +108,25 @@ export function rolling(input: PlanInput): Plan {
   /** Old pods: unavailable ones, then available ones. */
   const dead: Pod[] = [];
   const candidates: Pod[] = [];
+  /** Old pods on nodes that get no new one, such as nodes with a NoSchedule taint. */
+  const stranded: Pod[] = [];
   for (const node of nodes) {
-    if (!eligibility(set, node).run) continue;
-    const living = (map.get(node.metadata.name ?? '') ?? []).filter((pod) => !isTerminating(pod) && !isFinished(pod));
+    const there = map.get(node.metadata.name ?? '') ?? [];
+    const { run } = eligibility(set, node);
+    if (!run && there.length === 0) continue;
+    const living = there.filter(isActive);
     const fresh = living.find((pod) => isNew(pod, hash));
     const old = living.find((pod) => !isNew(pod, hash));
     if (fresh !== undefined && old !== undefined) doubled++;
+    else if (old !== undefined && !run && surge > 0) stranded.push(old);
     else if (old !== undefined) (well(old) ? candidates : dead).push(old);
     else if (fresh === undefined || !well(fresh)) down++;
   }
   if (surge > 0) {
     const start = [...dead, ...candidates.slice(0, Math.max(0, surge - doubled))];
     plan.create.push(...start.map((pod) => nodeOf(pod) as string));
+    // Each unavailable pod elsewhere keeps one available stranded pod running.
+    plan.remove.push(...stranded.filter((pod) => !well(pod)), ...stranded.filter(well).slice(down + dead.length));
     return plan;
   }
   // Unavailable pods can be replaced at no cost; of the others, only as many as may be unavailable.
@@ -142,19 +149,18 @@ export function daemonStatus({ set, nodes, pods, hash, now }: PlanInput, collisi
     ...(collisions === undefined ? {} : { collisionCount: collisions }),
   };
   for (const node of nodes) {
-    const there = (map.get(node.metadata.name ?? '') ?? []).filter((pod) => !isTerminating(pod));
+    // While two pods overlap during an update, the older one counts.
+    const [pod] = (map.get(node.metadata.name ?? '') ?? []).sort(oldestFirst);
     if (!eligibility(set, node).run) {
-      if (there.length > 0) status.numberMisscheduled++;
+      if (pod !== undefined) status.numberMisscheduled++;
       continue;
     }
     status.desiredNumberScheduled++;
-    if (there.length === 0) continue;
+    if (pod === undefined) continue;
     status.currentNumberScheduled++;
-    // While two pods overlap during an update, a node counts as ready if one of them is.
-    const ready = there.filter(isReady);
-    if (ready.length > 0) status.numberReady++;
-    if (ready.some((pod) => isAvailable(pod, set.spec.minReadySeconds, now))) status.numberAvailable++;
-    if ([...there].sort(oldestFirst).some((pod, i) => i === 0 && isNew(pod, hash))) status.updatedNumberScheduled++;
+    if (isReady(pod)) status.numberReady++;
+    if (isAvailable(pod, set.spec.minReadySeconds, now)) status.numberAvailable++;
+    if (isNew(pod, hash)) status.updatedNumberScheduled++;
   }
   status.numberUnavailable = Math.max(0, status.desiredNumberScheduled - status.numberAvailable);
   return status;
