@@ -126,9 +126,9 @@ describe('EndpointSlice planning', () => {
     expect(plan(two, many(1, 3))).toEqual({ create: [], update: [], remove: ['a'] });
     expect(plan(two, [])).toEqual({ create: [], update: ['a '], remove: ['b'] });
     expect(plan([slice('old', many(0, 2), [{ port: 1 }])], many(0, 2))).toEqual({
-      create: ['0,1'],
-      update: [],
-      remove: ['old'],
+      create: [],
+      update: ['old 0,1'],
+      remove: [],
     });
   });
 });
@@ -161,6 +161,17 @@ describe('the endpoint controllers', () => {
       .flatMap((slice) => (slice.endpoints ?? []).map((e: Endpoint) => `${e.addresses[0]} ${e.conditions.ready}`))
       .sort();
   };
+
+  test('keep the endpoints of a terminating Service up to date', async () => {
+    const metadata = { name: 'going', namespace: 'default', finalizers: ['example.com/load-balancer'] };
+    await world.create(SERVICES, { ...service([{ port: 80 }], { selector: { app: 'going' } }), metadata });
+    await expect.poll(() => world.list(ENDPOINT_SLICES, 'default', 'kubernetes.io/service-name=going')).toHaveLength(1);
+    await world.client.resource(SERVICES).delete('default', 'going');
+    await world.heard(SERVICES, (await world.get(SERVICES, 'default', 'going'))!);
+    await makePod('last', '10.0.9.1', true, 'going');
+    await expect.poll(() => addresses('going')).toBe('10.0.9.1 :80');
+    await expect.poll(() => slicesOf('going')).toEqual(['10.0.9.1 true']);
+  });
 
   test('update Endpoints and EndpointSlices as pods change', extended, async () => {
     const ports = [{ port: 80, targetPort: 'http' }];

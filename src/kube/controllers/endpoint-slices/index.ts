@@ -3,7 +3,6 @@ import type { Pod } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import { keyOf, lookUp, NODES, on, PODS, runController, SERVICES, splitKey } from '../../kit/index.js';
 import { hasPods, labelsFor, podsOfServices, selects, triggerTime } from '../endpoints/service-pods.js';
-import { isTerminating } from '../pods.js';
 import { groupsOf } from './service-groups.js';
 import { SliceWriter, since } from './slice-writer.js';
 
@@ -35,7 +34,7 @@ export const startEndpointSlices: StartController = (context) => {
       const service = lookUp(services, key);
       if (service === undefined) return writer.sync(namespace, name, [], null);
       // Slices from the time when the Service had a selector stay: others may use them now.
-      if (isTerminating(service) || !hasPods(service)) return;
+      if (!hasPods(service)) return;
       // The pods of a deleted node stay ready until they are collected, a minute later.
       const isThere = ({ spec }: Pod): boolean =>
         !spec.nodeName || nodes.get('', spec.nodeName) !== undefined || service.spec.publishNotReadyAddresses === true;

@@ -38,6 +38,13 @@ export function planSlices(
     planGroup(plan, mine, group, max);
   }
   plan.remove.push(...left);
+  // Reuse slices instead of replacing them: that takes one write, and a terminating Service gets no new slices.
+  for (const wanted of plan.create.splice(0)) {
+    const at = plan.remove.findIndex((slice) => slice.addressType === wanted.addressType);
+    const [spare] = at < 0 ? [] : plan.remove.splice(at, 1);
+    if (spare === undefined) plan.create.push(wanted);
+    else plan.update.push({ slice: { ...spare, ports: [...wanted.ports] }, endpoints: wanted.endpoints });
+  }
   return plan;
 }
 

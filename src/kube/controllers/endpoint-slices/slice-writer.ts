@@ -3,6 +3,7 @@ import { equalJson } from '../../api/json-value.js';
 import type { ControllerContext, Source } from '../../kit/index.js';
 import { controllerOf, controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
 import { TRIGGER_TIME } from '../endpoints/service-pods.js';
+import { isTerminating } from '../pods.js';
 import { Written } from '../written-objects.js';
 import type { SliceGroup } from './slice-plan.js';
 import { MANAGED_BY, planSlices, SERVICE_NAME } from './slice-plan.js';
@@ -50,7 +51,8 @@ export class SliceWriter {
     plan.remove.push(...slices.filter((slice) => !isOwned(slice)));
     if (by !== null) {
       const labels = { ...by.labels, [SERVICE_NAME]: service, [MANAGED_BY]: this.#manager };
-      for (const { addressType, ports, endpoints } of plan.create) {
+      // A new slice of a terminating owner would race with the garbage collector.
+      for (const { addressType, ports, endpoints } of isTerminating(by.owner) ? [] : plan.create) {
         const metadata = {
           generateName: `${service}-`,
           namespace,

@@ -18,7 +18,6 @@ import {
   SERVICES,
   splitKey,
 } from '../../kit/index.js';
-import { isTerminating } from '../pods.js';
 import { hasPods, LEADER, labelsFor, podsOfServices, selects, TRIGGER_TIME, triggerTime } from './service-pods.js';
 import { subsetsOf, truncate } from './subsets.js';
 
@@ -59,7 +58,7 @@ export const startEndpoints: StartController = (context) => {
         }
       }
       gone.delete(key);
-      if (service === undefined || !hasPods(service) || isTerminating(service)) return;
+      if (service === undefined || !hasPods(service)) return;
       const mine = pods.list(namespace).filter((pod) => selects(service, pod));
       const wanted = endpointsOf(service, mine, current);
       if (wanted === current) return;
