@@ -25,6 +25,8 @@ export class ContainerProbes {
   readonly #listener: ProbeListener;
   readonly #timers = new Map<ProbeKind, unknown>();
   readonly #stopped = new Set<ProbeKind>();
+  /** Every initial delay counts from here, even if a startup probe comes first. */
+  #startedAt = 0;
 
   constructor(
     clock: KubeClock,
@@ -39,6 +41,7 @@ export class ContainerProbes {
   }
 
   start(): void {
+    this.#startedAt = this.#clock.elapsed();
     if (!this.#begin('startup')) this.#onStarted(PROOF_MS);
   }
 
@@ -67,23 +70,25 @@ export class ContainerProbes {
   #begin(kind: ProbeKind): boolean {
     const spec = this.#specs[kind];
     if (spec === undefined) return false;
-    this.#schedule(kind, spec, spec.initialDelaySeconds ?? 0, { successes: 0, failures: 0 });
+    this.#schedule(kind, spec, this.#startedAt + (spec.initialDelaySeconds ?? 0) * 1000, { successes: 0, failures: 0 });
     return true;
   }
 
-  #schedule(kind: ProbeKind, spec: Probe, seconds: number, counts: { successes: number; failures: number }): void {
+  #schedule(kind: ProbeKind, spec: Probe, dueAt: number, counts: { successes: number; failures: number }): void {
     if (this.#stopped.has(kind)) return;
-    const timer = this.#clock.setTimeout(() => void this.#once(kind, spec, counts), seconds * 1000);
+    const waitMs = Math.max(0, dueAt - this.#clock.elapsed());
+    const timer = this.#clock.setTimeout(() => void this.#once(kind, spec, counts), waitMs);
     this.#timers.set(kind, timer);
   }
 
   async #once(kind: ProbeKind, spec: Probe, counts: { successes: number; failures: number }): Promise<void> {
     const failed = (err: Error): ProbeOutcome => ({ ok: false, message: err.message });
+    const nextAt = this.#clock.elapsed() + (spec.periodSeconds ?? 10) * 1000;
     const outcome = await this.#probe(kind, spec).catch(failed);
     if (this.#stopped.has(kind)) return;
     const { ok, isError } = outcome;
     if (!ok) this.#listener.onFailure(kind, outcome);
-    if (isError) return this.#schedule(kind, spec, spec.periodSeconds ?? 10, counts);
+    if (isError) return this.#schedule(kind, spec, nextAt, counts);
     counts.successes = ok ? counts.successes + 1 : 0;
     counts.failures = ok ? 0 : counts.failures + 1;
     if (ok ? counts.successes >= (spec.successThreshold ?? 1) : counts.failures >= (spec.failureThreshold ?? 3)) {
@@ -91,6 +96,6 @@ export class ContainerProbes {
       else if (!ok) return this.#listener.onUnhealthy(kind);
       else if (kind === 'startup') return this.#onStarted(0);
     }
-    this.#schedule(kind, spec, spec.periodSeconds ?? 10, counts);
+    this.#schedule(kind, spec, nextAt, counts);
   }
 }
