@@ -30,7 +30,10 @@ export function addEventHandlers(informers: Informers, cache: SchedulerCache, qu
     informers.of(NODES).onChange({
       add: onNode,
       update: (old, node) => (mayFitOthers(old, node) ? onNode(node) : cache.setNode(node)),
-      delete: (node) => cache.removeNode(node.metadata.name ?? ''),
+      delete(node) {
+        cache.removeNode(node.metadata.name ?? '');
+        queue.onClusterEvent('node');
+      },
     }),
     informers.of(PODS).onChange({
       add: (pod) => onPod(pod, null, cache, queue),
@@ -61,7 +64,8 @@ function onPod(pod: Pod, old: Pod | null, cache: SchedulerCache, queue: Scheduli
     const wasAssigned = Boolean(old?.spec.nodeName);
     if (wasAssigned && !isChanged && old?.metadata.deletionTimestamp === deletionTimestamp) return;
     cache.place(podInfo(pod), nodeName, false);
-    if (!wasAssigned) queue.onClusterEvent('pod-assigned');
+    // With other labels or smaller requests, a pod may be out of the way as if it had been deleted.
+    queue.onClusterEvent(wasAssigned ? 'pod-deleted' : 'pod-assigned');
   } else if (cache.isAssumed(uid)) {
     return;
   } else if (schedulerName !== DEFAULT_SCHEDULER || schedulingGates.length > 0 || deletionTimestamp !== undefined) {
@@ -72,13 +76,15 @@ function onPod(pod: Pod, old: Pod | null, cache: SchedulerCache, queue: Scheduli
     cache.nominate(info, pod.status.nominatedNodeName ?? '');
     queue.put(info, isChanged);
   }
+  const reserved = old?.status.nominatedNodeName;
+  if (reserved && reserved !== pod.status.nominatedNodeName) queue.onClusterEvent('pod-deleted');
 }
 
 function removePod(pod: Pod, cache: SchedulerCache, queue: SchedulingQueue): void {
   const { uid = '' } = pod.metadata;
   queue.remove(uid);
   cache.remove(uid);
-  if (pod.spec.nodeName) queue.onClusterEvent('pod-deleted');
+  if (pod.spec.nodeName || pod.status.nominatedNodeName) queue.onClusterEvent('pod-deleted');
 }
 
 /** Whether the node's update may make unschedulable pods fit. */

@@ -56,6 +56,8 @@ export function placePod(
     return { nodes: nodes.length, reason: check.reason, reasons, resolvable, requeueOn };
   }
   const rejectionBy = (node: NodeInfo): Rejection | null => check(node) ?? checkWithNominated(pod, cache, node);
+  const nominated = cache.node(pod.pod.status.nominatedNodeName ?? '');
+  if (nominated !== undefined && rejectionBy(nominated) === null) return { node: nominated.name };
   // This is no score, because other scores could outweigh it, and a large cluster is not searched whole.
   for (const preferred of nodesOfVolumes(pod, cache)) {
     const fitting = preferred.filter((node) => rejectionBy(node) === null);

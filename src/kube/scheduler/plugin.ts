@@ -47,15 +47,11 @@ export function byHighest(scores: readonly number[], reverse = false): number[] 
   });
 }
 
-/** Scales scores so that the lowest becomes 0 and the highest 100. @param reverse the lowest score is the best */
-export function bySpan(scores: readonly number[], reverse = false): number[] {
+/** Scales scores so that the lowest becomes 0 and the highest 100. */
+export function bySpan(scores: readonly number[]): number[] {
   const lowest = Math.min(...scores);
   const span = Math.max(...scores) - lowest;
-  return scores.map((score) => {
-    if (span === 0) return reverse ? SCORE_MAX : 0;
-    const part = (SCORE_MAX * (score - lowest)) / span;
-    return reverse ? SCORE_MAX - part : part;
-  });
+  return scores.map((score) => (span === 0 ? 0 : (SCORE_MAX * (score - lowest)) / span));
 }
 
 export const refusal = (reason: string, unresolvable = false): readonly Refusal[] => [{ reason, unresolvable }];

@@ -10,7 +10,10 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
   PODS,
+  REPLICA_SETS,
+  REPLICATION_CONTROLLERS,
   SERVICES,
+  STATEFUL_SETS,
   STORAGE_CLASSES,
 } from '../kit/index.js';
 import type { ClaimPlan } from './cache.js';
@@ -38,6 +41,9 @@ const WATCHED = [
   PERSISTENT_VOLUME_CLAIMS,
   STORAGE_CLASSES,
   SERVICES,
+  REPLICA_SETS,
+  REPLICATION_CONTROLLERS,
+  STATEFUL_SETS,
 ];
 
 /** Assigns pods to nodes: one decision at a time, bindings in parallel (kube-scheduler). */
@@ -214,8 +220,8 @@ export class Scheduler {
   async #reportUnschedulable(pod: PodInfo, message: string, nominatedNodeName: string): Promise<void> {
     const { conditions = [], nominatedNodeName: current = '' } = pod.pod.status;
     const known = conditions.find((one: { type: string }) => one.type === 'PodScheduled');
-    const isNominated = nominatedNodeName !== '' && nominatedNodeName !== current;
-    if (known?.reason === 'Unschedulable' && known.message === message && !isNominated) return;
+    const hasMoved = nominatedNodeName !== current;
+    if (known?.reason === 'Unschedulable' && known.message === message && !hasMoved) return;
     const condition = {
       type: 'PodScheduled',
       status: 'False',
@@ -226,7 +232,8 @@ export class Scheduler {
       lastTransitionTime: (known?.status === 'False' && known.lastTransitionTime) || this.#now(),
     };
     try {
-      await this.#patchStatus(pod, { conditions: [condition], ...(isNominated ? { nominatedNodeName } : {}) });
+      const nomination = hasMoved ? { nominatedNodeName: nominatedNodeName || null } : {};
+      await this.#patchStatus(pod, { conditions: [condition], ...nomination });
     } catch (err) {
       const fields = { pod: pod.key, error: (err as Error).message };
       if (!isNotFound(err)) this.#context.log.warn('updating the status of an unschedulable pod failed', fields);

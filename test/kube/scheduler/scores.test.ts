@@ -51,6 +51,40 @@ test('the scheduler spreads the pods of a Service over hosts', () => {
   expect(outcome(web('p'), viewOf([node('a'), node('b')], { a: [web('w')] }, { 'services/web': service }))).toBe('b');
 });
 
+const WEB = { app: 'web' };
+
+test.each([
+  ['apps/v1', 'ReplicaSet', { matchLabels: WEB }],
+  ['apps/v1', 'StatefulSet', { matchLabels: WEB }],
+  ['v1', 'ReplicationController', WEB],
+])('the scheduler spreads the pods of a %s %s without a Service', (apiVersion, kind, selector) => {
+  const replica = pod('p', { labels: WEB });
+  replica.metadata.ownerReferences = [{ apiVersion, kind, name: 'web', uid: 'web', controller: true }];
+  const placed = { a: [pod('w', { labels: WEB })], b: [pod('other', { cpu: '1', memory: '2Gi' })] };
+  const owners = { [`${kind.toLowerCase()}s/web`]: { spec: { selector } } };
+  expect(outcome(replica, viewOf([node('a'), node('b')], placed, owners))).toBe('b');
+});
+
+test('default spreading yields to a preferred node, and uses nodes without a zone', () => {
+  const nodes = [node('a', { labels: { 'topology.kubernetes.io/zone': 'z', disk: 'ssd' } }), node('b')];
+  const view = viewOf(nodes, { a: [pod('w', { labels: WEB })] }, { 'services/web': { spec: { selector: WEB } } });
+  expect(outcome(pod('p', { labels: WEB }), view)).toBe('b');
+  const preferred = [{ weight: 1, preference: { matchExpressions: [{ key: 'disk', operator: 'Exists' }] } }];
+  const spec = { affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } } };
+  expect(outcome(pod('p', { labels: WEB, spec }), view)).toBe('a');
+});
+
+test('the scheduler scores how a pod changes the balance of cpu and memory, not the balance itself', () => {
+  const placed = { a: [pod('x', { cpu: '3', memory: '1Mi' })], b: [pod('y', { cpu: '2', memory: '4Gi' })] };
+  expect(outcome(pod('p', { cpu: '100m', memory: '1Gi' }), viewOf([node('a'), node('b')], placed))).toBe('a');
+});
+
+test('a pod goes to its nominated node if it fits there', () => {
+  const view = viewOf([node('a'), node('b')], { a: [pod('o', { cpu: '2', memory: '4Gi' })] });
+  expect(outcome(pod('p', { cpu: '1', status: { nominatedNodeName: 'a' } }), view)).toBe('a');
+  expect(outcome(pod('p', { cpu: '3', status: { nominatedNodeName: 'a' } }), view)).toBe('b');
+});
+
 test('the scheduler prefers nodes that have the image', () => {
   const images = [{ names: ['x:latest'], sizeBytes: 500 * 1024 * 1024 }];
   expect(outcome(pod('p'), viewOf([node('a', { status: { images } }), node('b'), node('c')]))).toBe('a');

@@ -1,7 +1,7 @@
 import type { ScorePlugin } from '../plugin.js';
 import { SCORE_MAX } from '../plugin.js';
 
-/** Prefers nodes where cpu and memory are used in like proportion, so that neither runs out while the other is left. */
+/** Prefers nodes where the pod evens out the use of cpu and memory, so that neither runs out while the other is left. */
 export const balancedAllocation: ScorePlugin = {
   name: 'NodeResourcesBalancedAllocation',
   weight: 1,
@@ -13,7 +13,10 @@ export const balancedAllocation: ScorePlugin = {
       const part = (resource: string, more: number): number =>
         Math.min(1, (node.requested(resource) + more) / (node.allocatable.get(resource) || 1));
       // Half the difference is the standard deviation of two numbers.
-      return SCORE_MAX * (1 - Math.abs(part('cpu', cpu) - part('memory', memory)) / 2);
+      const balance = (moreCpu: number, moreMemory: number): number =>
+        Math.floor(SCORE_MAX * (1 - Math.abs(part('cpu', moreCpu) - part('memory', moreMemory)) / 2));
+      // From 50 to 100, with 75 for a pod that leaves the balance as it is.
+      return 0.75 * SCORE_MAX + (balance(cpu, memory) - balance(0, 0)) / 2;
     });
   },
 };

@@ -1,11 +1,20 @@
 import { getOwn } from '../../../base/util/objects/own.js';
 import type { LabelSelector } from '../../api/selectors/selectors.js';
 import { labelSelectorOf, labelSelectorOfMap, matchesLabels } from '../../api/selectors/selectors.js';
-import { isTolerated, SERVICES, tolerationsOf, wantsNode } from '../../kit/index.js';
+import {
+  controllerOf,
+  isTolerated,
+  REPLICA_SETS,
+  REPLICATION_CONTROLLERS,
+  SERVICES,
+  STATEFUL_SETS,
+  tolerationsOf,
+  wantsNode,
+} from '../../kit/index.js';
 import type { Snapshot } from '../cache.js';
 import type { NodeInfo } from '../node-info.js';
 import type { FilterPlugin, ScorePlugin } from '../plugin.js';
-import { bySpan, refusal } from '../plugin.js';
+import { refusal, SCORE_MAX } from '../plugin.js';
 import type { PodInfo } from '../pod-info.js';
 
 const MISSING = refusal("node(s) didn't match pod topology spread constraints (missing required label)", true);
@@ -47,33 +56,34 @@ export const topologySpread: FilterPlugin = {
   },
 };
 
-/** Scores ScheduleAnyway constraints. Without any constraint, pods of a Service are spread over hosts and zones. */
+/** Scores ScheduleAnyway constraints. Without any constraint, the pods of a workload are spread over hosts and zones. */
 export const topologyPreference: ScorePlugin = {
   name: 'PodTopologySpread',
   weight: 2,
   score(pod, nodes, snapshot) {
     const own = pod.pod.spec.topologySpreadConstraints ?? [];
-    const constraints = own.length > 0 ? constraintsOf(pod, 'ScheduleAnyway') : usual(pod, snapshot);
+    const constraints = own.length > 0 ? constraintsOf(pod, 'ScheduleAnyway') : defaultConstraints(pod, snapshot);
     if (constraints.length === 0) return null;
-    const sums = nodes.map(() => 0);
+    // Many clusters have no zones, so the default constraints also score nodes that lack a topology key.
+    const required = own.length > 0 ? constraints : [];
+    const sums = new Map(nodes.filter((node) => hasKeys(node, required)).map((node) => [node, 0]));
     for (const constraint of constraints) {
-      const counts = countPods(pod, constraint, constraints, snapshot.nodes);
+      const counts = countPods(pod, constraint, required, snapshot.nodes);
+      const domainOf = (node: NodeInfo) => getOwn(node.labels, constraint.topologyKey);
       // The more domains, the more each pod counts.
-      const weight = Math.log(counts.size + 2);
-      nodes.forEach((node, i) => {
-        const value = getOwn(node.labels, constraint.topologyKey);
-        const found = value === undefined ? Number.POSITIVE_INFINITY : (counts.get(value) ?? 0);
-        sums[i] = (sums[i] as number) + found * weight + (constraint.maxSkew - 1);
-      });
+      const weight = Math.log(new Set([...sums.keys()].map(domainOf)).size + 2);
+      for (const [node, sum] of sums) {
+        const domain = domainOf(node);
+        if (domain !== undefined) sums.set(node, sum + (counts.get(domain) ?? 0) * weight + constraint.maxSkew - 1);
+      }
     }
-    const known = sums.filter(Number.isFinite);
-    if (known.length === 0) return null;
-    const worst = Math.max(...known);
-    const scores = bySpan(
-      sums.map((sum) => (Number.isFinite(sum) ? sum : worst)),
-      true,
-    );
-    return scores.map((score, i) => (Number.isFinite(sums[i]) ? score : 0));
+    // Relative to the worst sum, so that a larger maxSkew weakens the preference against those of other plug-ins.
+    const best = Math.round(Math.min(...sums.values()));
+    const worst = Math.round(Math.max(1, ...sums.values()));
+    return nodes.map((node) => {
+      const sum = sums.get(node);
+      return sum === undefined ? 0 : SCORE_MAX - (SCORE_MAX * (Math.round(sum) - best)) / worst;
+    });
   },
 };
 
@@ -99,34 +109,56 @@ function withKeys(selector: LabelSelector, keys: readonly string[] | undefined, 
   return { ...selector, requirements: [...selector.requirements, ...requirements] };
 }
 
-function usual(pod: PodInfo, snapshot: Snapshot): Constraint[] {
+/** Returns the selector of the pod's controller, if that is one whose pods are spread by default. */
+function controllerSelector({ pod, namespace }: PodInfo, { informers }: Snapshot): LabelSelector | undefined {
+  const { apiVersion, kind, name = '' } = controllerOf(pod) ?? {};
+  switch (`${apiVersion}/${kind}`) {
+    case 'apps/v1/ReplicaSet':
+      return labelSelectorOf(informers.of(REPLICA_SETS).get(namespace, name)?.spec.selector);
+    case 'apps/v1/StatefulSet':
+      return labelSelectorOf(informers.of(STATEFUL_SETS).get(namespace, name)?.spec.selector);
+    case 'v1/ReplicationController':
+      return labelSelectorOfMap(informers.of(REPLICATION_CONTROLLERS).get(namespace, name)?.spec.selector);
+    default:
+      return undefined;
+  }
+}
+
+/** Spreads the pods that share this pod's controller and all its Services. */
+function defaultConstraints(pod: PodInfo, snapshot: Snapshot): Constraint[] {
   const services = snapshot.informers.of(SERVICES).list(pod.namespace);
-  const service = services.find((one) => matchesLabels(labelSelectorOfMap(one.spec.selector), pod.labels));
-  if (service === undefined) return [];
-  const selector = labelSelectorOfMap(service.spec.selector);
+  const requirements = [
+    ...services.map(({ spec }) => labelSelectorOfMap(spec.selector)),
+    controllerSelector(pod, snapshot),
+  ].flatMap((selector) => (selector !== undefined && matchesLabels(selector, pod.labels) ? selector.requirements : []));
+  if (requirements.length === 0) return [];
+  const selector = { ...labelSelectorOf({}), requirements };
   const common = { minDomains: 1, selector, honoursAffinity: true, honoursTaints: false };
-  const all = [
+  return [
     { topologyKey: 'kubernetes.io/hostname', maxSkew: 3, ...common },
     { topologyKey: 'topology.kubernetes.io/zone', maxSkew: 5, ...common },
   ];
-  return all.filter(({ topologyKey }) => snapshot.nodes.some((node) => getOwn(node.labels, topologyKey) !== undefined));
+}
+
+function hasKeys(node: NodeInfo, constraints: readonly Constraint[]): boolean {
+  return constraints.every(({ topologyKey }) => getOwn(node.labels, topologyKey) !== undefined);
 }
 
 /**
  * Counts the pods that the constraint selects, by topology domain, on nodes where this pod could run and that have the
- * topology keys of all constraints.
+ * topology keys of the required constraints.
  */
 function countPods(
   pod: PodInfo,
   constraint: Constraint,
-  all: readonly Constraint[],
+  required: readonly Constraint[],
   nodes: readonly NodeInfo[],
 ): Map<string, number> {
   const counts = new Map<string, number>();
   const tolerations = tolerationsOf(pod.pod);
   for (const node of nodes) {
     const value = getOwn(node.labels, constraint.topologyKey);
-    if (value === undefined || all.some((one) => getOwn(node.labels, one.topologyKey) === undefined)) continue;
+    if (value === undefined || !hasKeys(node, required)) continue;
     if (constraint.honoursAffinity && !wantsNode(pod.pod, node.node)) continue;
     if (constraint.honoursTaints) {
       const barred = node.taints.some((t) => t.effect !== 'PreferNoSchedule' && !isTolerated(tolerations, t));
