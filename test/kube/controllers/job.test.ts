@@ -79,6 +79,16 @@ describe('Job calculations', () => {
     expect(tally(job({ podReplacementPolicy: 'Failed' }), [going]).failed).toBe(0);
   });
 
+  test.each(['Succeeded', 'Failed'])(
+    'a pod that is listed as failed does not end its index once it has %s',
+    (phase) => {
+      const spec = { completionMode: 'Indexed', completions: 1, backoffLimitPerIndex: 0 };
+      const stopped = pod('a', phase, { annotations: { 'batch.kubernetes.io/job-completion-index': '0' } });
+      const sum = tally(job(spec, { uncountedTerminatedPods: { failed: ['a'] } }), [stopped]);
+      expect([sum.succeeded, sum.failed, sum.failedIndexes.size]).toEqual([0, 1, 0]);
+    },
+  );
+
   test('indexed Jobs count each index separately', () => {
     const at = (index: number, more: object = {}) => ({
       annotations: { 'batch.kubernetes.io/job-completion-index': String(index), ...more },

@@ -81,9 +81,10 @@ export function tally(job: Job, pods: readonly Pod[], ending?: 'Complete' | 'Fai
       else counted[how]++;
     }
   }
-  const { completed, failedIndexes } = endedIndexes(job, [...tracked.values()]);
-  const unreplaced = ending === undefined ? lastFailures(job, pods, [completed, failedIndexes]) : new Map();
   const known = new Set([...uncounted.succeeded, ...uncounted.failed]);
+  const unlisted = [...tracked].filter(([uid]) => !known.has(uid)).map(([, pod]) => pod);
+  const { completed, failedIndexes } = endedIndexes(job, unlisted);
+  const unreplaced = ending === undefined ? lastFailures(job, pods, [completed, failedIndexes]) : new Map();
   const release: Pod[] = [];
   let fails: string | undefined;
   let unlistedFailures = 0;
