@@ -114,7 +114,7 @@ export function judge(status: Status, repeat: Repeat): Verdict {
   if (REFUSED_UNPROPOSED.has(status.message)) return 'retry';
   if (AUTH_REFUSALS.has(status.message)) return 'authenticate';
   if (repeat === 'write') return 'final';
-  return status.code === GrpcCode.UNAVAILABLE || isBrokenStream(status) ? 'retry' : 'final';
+  return status.code === GrpcCode.UNAVAILABLE || isBrokenStream(status) || isDeadline(status) ? 'retry' : 'final';
 }
 
 /**
@@ -137,12 +137,13 @@ export function judgeStream(status: Status): Verdict {
 }
 
 /** Whether a login failed for want of a member that answers, so that those who wait for its token should go on waiting. */
-export function isLoginDelayed({ code, message }: Status): boolean {
-  return (
-    code === GrpcCode.DEADLINE_EXCEEDED ||
-    message === 'etcdserver: too many requests' ||
-    (code === GrpcCode.UNKNOWN && message === 'context deadline exceeded')
-  );
+export function isLoginDelayed(status: Status): boolean {
+  return isDeadline(status) || status.message === 'etcdserver: too many requests';
+}
+
+/** Whether a deadline has passed. It may be the member's own, long before the client's. Older releases of etcd report that as Unknown. */
+export function isDeadline({ code, message }: Pick<Status, 'code' | 'message'>): boolean {
+  return code === GrpcCode.DEADLINE_EXCEEDED || (code === GrpcCode.UNKNOWN && message === 'context deadline exceeded');
 }
 
 /** An HTTP/2 reset during a call: grpc-js reports Internal, grpc-go Unavailable. */

@@ -11,6 +11,7 @@ import {
   cannotServe,
   deadlineExceeded,
   GrpcCode,
+  isDeadline,
   isLoginDelayed,
   judge,
   NOT_FOR_LEARNERS,
@@ -22,7 +23,7 @@ import type { Call, UnaryDone } from './transport.js';
 
 /** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
 const READ_ATTEMPT_SHARE = 3;
-/** While the client closes, it does so after this long. */
+/** While the client closes, a read goes to the next endpoint after this many ms without a response. */
 const CLOSING_ATTEMPT_MS = 500;
 
 export interface UnaryOptions {
@@ -199,7 +200,7 @@ export class UnaryCall implements Call, ConnectionUser {
     }
     if (!status.sent) endpoints.lost(endpoint);
     else if (cannotServe(status)) endpoints.suspect(endpoint);
-    else if (status.code !== GrpcCode.DEADLINE_EXCEEDED) endpoints.good(endpoint);
+    else if (!isDeadline(status)) endpoints.good(endpoint);
     if (status.code === GrpcCode.DEADLINE_EXCEEDED && this.#deadlineAt <= this.#link.env.clock.now() + 1) {
       endpoints.suspect(endpoint);
       this.#finish(deadlineExceeded({ sent: true, cause: this.#lastFailure }), null);

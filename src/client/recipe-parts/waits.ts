@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { addAbortListener, removeAbortListener } from '../calls/abort-listeners.js';
 import type { Caller } from '../calls/caller.js';
-import { GrpcCode } from '../core/status.js';
+import { GrpcCode, isDeadline } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { KeyValue } from '../messages/results.js';
@@ -62,9 +62,9 @@ export function unless<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> 
 /** Whether the same call may succeed later: the cluster was unreachable, without a leader, or overloaded. */
 export function isTransient(err: unknown): err is KeelError {
   if (!(err instanceof KeelError)) return false;
-  const { grpcCode, code } = err;
+  const { grpcCode, code, message } = err;
   return (
-    grpcCode === GrpcCode.UNAVAILABLE || grpcCode === GrpcCode.DEADLINE_EXCEEDED || code === 'ERR_TOO_MANY_REQUESTS'
+    grpcCode === GrpcCode.UNAVAILABLE || isDeadline({ code: grpcCode, message }) || code === 'ERR_TOO_MANY_REQUESTS'
   );
 }
 
