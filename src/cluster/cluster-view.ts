@@ -5,6 +5,9 @@ import type { ListedMember, MemberReport } from './member-channel.js';
 import type { ClusterStatus, MemberStatus } from './status.js';
 import { isSameMember } from './stored-members.js';
 
+/** A member gives a read up after 7 s by default, and needs some of that time itself. */
+export const READ_DELAY_MS_MAX = 6500;
+
 /** What is known of one member at one moment. */
 export interface MemberView extends ClusterMember, Pick<MemberStatus, 'state' | 'pid'> {
   readonly report: MemberReport | null;
@@ -60,9 +63,17 @@ export class ClusterView {
     return this.members.find((member) => member.report?.id === id || isSameMember(member, { peerURLs: peerUrls }));
   }
 
+  /** A follower's read takes a round trip to the leader, and one from the leader to its quorum. */
+  isTooSlow({ name }: MemberView): boolean {
+    const leader = this.leader?.name;
+    if (leader === undefined || leader === name) return false;
+    return 2 * this.#faults.delayOf(name) + 4 * this.#faults.delayOf(leader) > READ_DELAY_MS_MAX;
+  }
+
   /** @returns why it is no use to wait until this member serves, or null if it can come to serve */
   obstacleOf(member: MemberView): string | null {
     if (this.#isOfAnotherCluster(member)) return 'it has the data of another cluster';
+    if (this.isTooSlow(member)) return 'its links are too slow for a read';
     const { leader } = this;
     if (leader !== undefined && !this.#faults.isCut(member.name, leader.name)) return null;
     if (!this.reachesQuorum(member)) return 'it reaches no quorum';

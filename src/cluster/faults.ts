@@ -63,6 +63,11 @@ export class Faults {
     return a !== b && this.#cuts.some((cut) => blocks(cut, a, b) || blocks(cut, b, a));
   }
 
+  /** The delay of a member's links or of its disk, in ms. */
+  delayOf(name: string, { disk = false } = {}): number {
+    return this.#slow.find((slowness) => slowness.member === name && slowness.disk === disk)?.byMs ?? 0;
+  }
+
   async pause(name: string): Promise<void> {
     if (process.platform === 'win32') throw new Error('pause needs SIGSTOP, which Windows lacks; use cut or kill');
     const child = this.#childOf(name);
@@ -125,16 +130,14 @@ export class Faults {
   }
 
   #faultsOf(name: string): EnvFaults {
-    const delayOf = (member: string, disk: boolean): number =>
-      this.#slow.find((one) => one.member === member && one.disk === disk)?.byMs ?? 0;
     const peers = this.#targets().filter((peer) => peer.name !== name);
     const links = peers.flatMap((peer): EnvFaults['links'] => {
       const found = this.#cuts.findLast((one) => blocks(one, name, peer.name));
       const cut = found === undefined ? null : found.silent ? 'silent' : 'reset';
-      const delayMs = delayOf(name, false) + delayOf(peer.name, false);
+      const delayMs = this.delayOf(name) + this.delayOf(peer.name);
       return peer.peerUrls.map((peerUrl) => ({ peerUrl, cut, delayMs }));
     });
-    return { links, syncDelayMs: delayOf(name, true) };
+    return { links, syncDelayMs: this.delayOf(name, { disk: true }) };
   }
 
   #childOf(name: string): ChildProcess | null {

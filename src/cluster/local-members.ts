@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 import { memberArgs } from './cluster-config.js';
 import type { MemberView } from './cluster-view.js';
-import { ClusterView, isRunning } from './cluster-view.js';
+import { ClusterView, isRunning, READ_DELAY_MS_MAX } from './cluster-view.js';
 import { Faults } from './faults.js';
 import { callMember } from './member-channel.js';
 import type { Exit, ProcessState } from './member-process.js';
@@ -168,8 +168,16 @@ export class LocalMembers {
       if (member.report === null) return undefined;
       const obstacle = view.obstacleOf(member);
       if (obstacle !== null) return obstacle;
-      return member.state === 'up' && (await callMember(process.child, ANSWER_MS, 'read')) ? null : undefined;
+      return member.state === 'up' && (await this.reads(name)) ? null : undefined;
     });
+  }
+
+  /** Whether a member serves a linearizable read now. The limit allows for injected delays. */
+  async reads(name: string, answerMs = ANSWER_MS): Promise<boolean> {
+    const isDelayed = this.faults.list().some(({ kind }) => kind === 'slow');
+    return (
+      (await callMember(this.get(name).process.child, answerMs + (isDelayed ? READ_DELAY_MS_MAX : 0), 'read')) === true
+    );
   }
 
   /** @returns the first result of `look` that is not undefined */

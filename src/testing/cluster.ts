@@ -30,13 +30,13 @@ export interface TestSlowOptions {
 
 /** A member in a process of its own. */
 export interface TestClusterMember extends MemberInfo {
-  /** The id of its process. It is undefined after `kill()`, and `restart()` changes it. */
+  /** The id of its process. It is undefined while the member is down, and `restart()` changes it. */
   readonly pid: number | undefined;
   /** Kills the process as `kill -9` does, and resolves when it is gone. The data stays. */
   kill(): Promise<void>;
   /**
    * Starts the member on its data and its port, after a kill if it runs. Resolves when it serves; without a quorum or
-   * behind a cut, when it listens.
+   * behind a cut or very slow links, when it listens. `kill()` and `pause()` wait for a restart that has begun.
    */
   restart(): Promise<void>;
   /** Freezes the process with SIGSTOP: its connections stay open, and nothing responds. Windows cannot do this. */
@@ -122,7 +122,7 @@ async function start(size: number, flags: Flags): Promise<TestCluster> {
     await keeper.stop();
     throw err;
   });
-  const members = await Promise.all(infos.map((info) => memberOf(keeper, info)));
+  const members = infos.map((info) => memberOf(keeper, info));
   const endpoints = infos.map(({ endpoint }) => endpoint);
   const client = new KeelClient({ endpoints: [...endpoints] });
   const stop = () => client.close().finally(() => keeper.stop());
@@ -171,21 +171,17 @@ function isCutOptions(given: unknown): given is TestCutOptions {
   return typeof given === 'object' && given !== null && !('endpoint' in given) && !('then' in given);
 }
 
-async function memberOf(keeper: Keeper, info: MemberInfo): Promise<TestClusterMember> {
+function memberOf(keeper: Keeper, info: MemberInfo): TestClusterMember {
   const { name } = info;
-  const changeProcess = async (method: 'kill' | 'restart'): Promise<void> => {
-    member.pid = undefined;
-    await keeper.call(method, name);
-    member.pid = await keeper.call('pid', name);
-  };
-  const member = {
+  return {
     ...info,
-    pid: await keeper.call('pid', name),
-    kill: () => changeProcess('kill'),
-    restart: () => changeProcess('restart'),
+    get pid() {
+      return keeper.pids.get(name);
+    },
+    kill: () => keeper.call('kill', name),
+    restart: () => keeper.call('restart', name),
     pause: () => keeper.call('pause', name),
     resume: () => keeper.call('resume', name),
     log: () => keeper.call('log', name),
   };
-  return member;
 }

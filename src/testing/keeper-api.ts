@@ -18,7 +18,6 @@ export interface KeeperApi {
   restart(name: string): Promise<void>;
   pause(name: string): Promise<void>;
   resume(name: string): Promise<void>;
-  pid(name: string): Promise<number | undefined>;
   log(name: string): Promise<string>;
   /** @returns the link's number, and its URL for each member */
   openLink(): Promise<{ link: number; endpoints: string[] }>;
@@ -32,6 +31,12 @@ export interface KeeperRequest {
   readonly id: number;
   readonly method: keyof KeeperApi;
   readonly args: readonly unknown[];
+}
+
+/** The keeper sends this whenever a member's process has started or ended. */
+export interface ProcessChange {
+  readonly name: string;
+  readonly pid: number | undefined;
 }
 
 export interface KeeperReply {

@@ -12,7 +12,7 @@ import { KEEL } from './kept-process.js';
 ignoreUserSignals();
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-'));
-const cluster = new KeptCluster(dir);
+const cluster = new KeptCluster(dir, (change) => process.send?.(change, () => {}));
 const { members } = cluster;
 const kube = new MemberProcess('keel kube', [...KEEL, 'kube']);
 const links = new ClientLinks();
@@ -20,11 +20,10 @@ const links = new ClientLinks();
 const api: KeeperApi = {
   startCluster: (size, flags) => cluster.start(size, flags),
   leader: () => cluster.leader(),
-  kill: (name) => members.get(name).process.kill(),
+  kill: (name) => cluster.kill(name),
   restart: (name) => cluster.restart(name),
-  pause: (name) => members.faults.pause(name),
+  pause: (name) => cluster.pause(name),
   resume: (name) => cluster.resume(name),
-  pid: async (name) => members.get(name).process.pid,
   log: async (name) => cluster.log(name),
   openLink: () => links.open(cluster.endpoints),
   setLink: async (link, isCut) => links.set(link, isCut),

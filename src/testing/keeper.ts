@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { DIST } from './dist.js';
-import type { KeeperApi, KeeperReply } from './keeper-api.js';
+import type { KeeperApi, KeeperReply, ProcessChange } from './keeper-api.js';
 
 /**
  * The process that owns a test's servers, their folder and the network between them. All waiting happens there, so fake
@@ -10,6 +10,7 @@ import type { KeeperApi, KeeperReply } from './keeper-api.js';
  * death of the test process also does.
  */
 export class Keeper {
+  readonly pids = new Map<string, number | undefined>();
   readonly #child = spawn(process.execPath, [join(DIST, 'testing', 'keeper-main.js')], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     // Ctrl-C and the kill of a process group must leave it time to clean up.
@@ -27,7 +28,10 @@ export class Keeper {
     const child = this.#child;
     child.stderr?.on('data', (chunk) => (this.#stderr += chunk));
     (child.stderr as Socket | null)?.unref();
-    child.on('message', (reply: KeeperReply) => this.#calls.get(reply.id)?.(reply));
+    child.on('message', (message: KeeperReply | ProcessChange) => {
+      if ('id' in message) this.#calls.get(message.id)?.(message);
+      else this.pids.set(message.name, message.pid);
+    });
     this.#exited = new Promise<string>((resolve) => {
       child.on('error', (err) => resolve(err.message));
       child.once('exit', (code, signal) => resolve(signal ?? `status ${code}`));

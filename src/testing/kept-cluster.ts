@@ -2,8 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { isRunning } from '../cluster/cluster-view.js';
 import { LocalMembers } from '../cluster/local-members.js';
-import { callMember } from '../cluster/member-channel.js';
-import type { Flags, MemberInfo } from './keeper-api.js';
+import type { Flags, MemberInfo, ProcessChange } from './keeper-api.js';
 import { KEEL, poll, untilReady } from './kept-process.js';
 import { PortBlock } from './ports.js';
 
@@ -17,14 +16,18 @@ export class KeptCluster {
   readonly members: LocalMembers;
   /** The lines of all runs of each member. A log is cut to the limit when it has twice as many. */
   readonly #logs = new Map<string, string[]>();
+  /** The end of each member's last restart, whether it has succeeded or not. */
+  readonly #restarts = new Map<string, Promise<unknown>>();
+  readonly #onProcess: (change: ProcessChange) => void;
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, onProcess: (change: ProcessChange) => void) {
+    this.#onProcess = onProcess;
     this.members = new LocalMembers({ file: '', dataDir, members: [] }, [...KEEL, 'server'], {
       onLine: (name, line) => {
         const log = this.#logs.get(name)!;
         if (log.push(`${line}\n`) > 2 * LOG_LINES_MAX) this.#logs.set(name, log.slice(-LOG_LINES_MAX));
       },
-      onExit: () => {},
+      onExit: (name) => onProcess({ name, pid: undefined }),
     });
   }
 
@@ -40,7 +43,7 @@ export class KeptCluster {
       this.members.set({ name, dataDir, clientUrls: [endpoint], peerUrls: [urls[size + i]!], flags });
       this.#logs.set(name, []);
     }
-    for (const name of this.#names) this.members.start(name);
+    for (const name of this.#names) this.#startProcess(name);
     await this.#untilReady(this.#names);
     return infos;
   }
@@ -50,7 +53,9 @@ export class KeptCluster {
     const claimant = async () => (await this.members.view(PROBE_MS)).leader?.name;
     const leader = await poll(async () => {
       const name = await claimant();
-      return name !== undefined && (await this.#reads(name)) && (await claimant()) === name ? name : undefined;
+      return name !== undefined && (await this.members.reads(name, PROBE_MS)) && (await claimant()) === name
+        ? name
+        : undefined;
     });
     if (leader !== undefined) return leader;
     throw new Error(
@@ -66,15 +71,34 @@ export class KeptCluster {
     return this.#logs.get(name)!.slice(-LOG_LINES_MAX).join('');
   }
 
+  async kill(name: string): Promise<void> {
+    await this.#restarts.get(name);
+    await this.members.get(name).process.kill();
+  }
+
+  async pause(name: string): Promise<void> {
+    await this.#restarts.get(name);
+    await this.members.faults.pause(name);
+  }
+
   async resume(name: string): Promise<void> {
+    await this.#restarts.get(name);
     await this.members.faults.resume(name);
     await this.#untilReady(this.#running());
   }
 
-  async restart(name: string): Promise<void> {
-    await this.members.get(name).process.kill();
+  restart(name: string): Promise<void> {
+    const restarted = this.kill(name).then(() => {
+      this.#startProcess(name);
+      return this.#untilReady(this.#running());
+    });
+    this.#restarts.set(name, Promise.allSettled([restarted]));
+    return restarted;
+  }
+
+  #startProcess(name: string): void {
     this.members.start(name);
-    await this.#untilReady(this.#running());
+    this.#onProcess({ name, pid: this.members.get(name).process.pid });
   }
 
   async heal(): Promise<void> {
@@ -86,18 +110,16 @@ export class KeptCluster {
     await Promise.all(names.map((name) => untilReady(this.members.get(name).process, () => this.#isReady(name))));
   }
 
-  /** Whether the member serves. Without a quorum or behind a cut it may never, and only has to listen. */
+  /** Whether the member serves. Without a quorum, or behind a cut or very slow links, it may never serve, and only has to listen. */
   async #isReady(name: string): Promise<boolean> {
     const view = await this.members.view(PROBE_MS);
     const member = view.members.find((other) => other.name === name)!;
+    if (member.state === 'paused') return true;
     // A member that the test runs itself may be about to vote, so the wait goes on.
     const countsOthers = true;
-    if (this.#cutFrom(name).length > 0 || !view.reachesQuorum(member, countsOthers)) return member.report !== null;
-    return member.state === 'up' && this.#reads(name);
-  }
-
-  async #reads(name: string): Promise<boolean> {
-    return (await callMember(this.members.get(name).process.child, PROBE_MS, 'read')) === true;
+    const isCutOff = this.#cutFrom(name).length > 0 || view.isTooSlow(member);
+    if (isCutOff || !view.reachesQuorum(member, countsOthers)) return member.report !== null;
+    return member.state === 'up' && this.members.reads(name, PROBE_MS);
   }
 
   get #names(): string[] {

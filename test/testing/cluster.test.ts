@@ -47,6 +47,22 @@ describe('startTestMember', () => {
     await expect.poll(async () => (await member.log()).match(/"keel-version"/g)?.length).toBe(2);
   });
 
+  test('pid is undefined after the process has ended by itself', async () => {
+    await using member = await startTestMember();
+    process.kill(member.pid!, 'SIGKILL');
+    await expect.poll(() => member.pid).toBeUndefined();
+  });
+
+  test('kill() and pause() act on the new process of a restart() that has begun', pausing, async () => {
+    await using member = await startTestMember();
+    await Promise.all([member.restart(), member.kill()]);
+    expect([member.pid, await answers(member)]).toEqual([undefined, false]);
+    await Promise.all([member.restart(), member.pause()]);
+    await expect(member.client.get('a', { timeoutMs: 300 })).rejects.toMatchObject({ code: 'ERR_DEADLINE_EXCEEDED' });
+    await member.resume();
+    expect(await answers(member)).toBe(true);
+  });
+
   test('restart() waits until the member serves, also if its quorum needs a member that the test has added', async () => {
     await using member = await startTestMember();
     const [clientUrl, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`) as [string, string];
@@ -186,6 +202,23 @@ describe('startTestCluster', extended, () => {
     const began = performance.now();
     await cluster.client.put('slow', '1');
     expect(performance.now() - began).toBeGreaterThanOrEqual(leastMs);
+    await cluster.heal();
+  });
+
+  test('leader() finds a leader behind slow links', async () => {
+    for (const member of cluster.members) await cluster.slow(member, { byMs: 130 });
+    await cluster.slow(await cluster.leader(), { byMs: 400 });
+    expect(cluster.members).toContain(await cluster.leader());
+    await cluster.heal();
+  });
+
+  test.each([1600, 60_000])('restart() returns beside a follower whose links take %i ms', async (byMs) => {
+    const leader = await cluster.leader();
+    const [slow, other] = cluster.members.filter((member) => member !== leader);
+    await cluster.slow(slow!, { byMs });
+    await other!.restart();
+    await using client = new KeelClient({ endpoints: other!.endpoint });
+    expect((await client.get('none', { timeoutMs: 60_000 })).count).toBe(0);
     await cluster.heal();
   });
 
