@@ -28,7 +28,7 @@ import {
 } from '../apiserver/authz/index.js';
 import { OWNER_GUARD, ownerGuard } from '../apiserver/authz/owner-references.js';
 import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
-import type { HealthCheck } from '../apiserver/http/index.js';
+import type { HealthCheck, OpenServer } from '../apiserver/http/index.js';
 import { ADDRESS_TYPES, openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
 import type { Kind } from '../apiserver/kinds/index.js';
 import { builtinKinds, serviceRanges, storedAllocators } from '../apiserver/kinds/index.js';
@@ -196,7 +196,7 @@ async function openStore(options: KubeOptions, encryptionOf: EncryptionOf | unde
   return { client, registry };
 }
 
-/** Finds the addresses of the cluster and of this server, and its certificates. */
+/** Finds the addresses of the cluster and of this server, and its certificates. The fault tests have a site without files or a port. */
 async function openSite(
   options: KubeOptions,
   client: KeelClient,
@@ -211,13 +211,14 @@ async function openSite(
   const address = advertisedAddress(bindAddress, options.advertiseAddress);
   const hosts = serverHosts(bindAddress, serviceIp, [externalHostname, address]);
   const pki = openPki({ dir: join(dataDir, 'pki'), hosts, now: Date.now() });
-  return { bindAddress, address, hosts, ownsCidr, serviceCidr, clusterCidr, serviceIp, pki };
+  const listen = (server: OpenServer) => server.listen();
+  return { bindAddress, address, hosts, ownsCidr, serviceCidr, clusterCidr, serviceIp, pki, listen };
 }
 
-type Site = Awaited<ReturnType<typeof openSite>>;
+export type Site = Awaited<ReturnType<typeof openSite>>;
 
 /** Opens the resources of all kinds, and what decides on requests for them: authentication, authorisation, admission. */
-async function openAccess(options: KubeOptions, registry: Registry, site: Site, onClose: OnClose) {
+export async function openAccess(options: KubeOptions, registry: Registry, site: Site, onClose: OnClose) {
   const { tokenFile, bootstrapTokens, audiences, anonymous = true, issuer = DEFAULT_ISSUER } = options;
   const now = Date.now;
   const ranges = { serviceCidr: site.serviceCidr, ...given({ nodePorts: options.nodePorts }) };
@@ -287,7 +288,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
 }
 
 /** Starts the server, and creates the objects that every cluster has. */
-async function openApi(
+export async function openApi(
   options: KubeOptions,
   { client, registry }: Awaited<ReturnType<typeof openStore>>,
   site: Site,
@@ -360,7 +361,7 @@ async function openApi(
     log,
   });
   client.observer = server.observeStore;
-  own.port = await server.listen().catch((err: NodeJS.ErrnoException) => {
+  own.port = await site.listen(server).catch((err: NodeJS.ErrnoException) => {
     if (err.code !== 'EADDRINUSE') throw err;
     const taken = `${bindAddress}:${options.port ?? 6443}`;
     throw new KubeConfigError(`another program has ${taken}; --secure-port=0 picks a free port`);

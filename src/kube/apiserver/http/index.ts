@@ -83,6 +83,8 @@ export interface OpenServer {
   connect(user: PeerCertificate): Duplex;
   /** Likewise, for a client that has the other end of `connection`. */
   serve(connection: Duplex, user: PeerCertificate): void;
+  /** Handles a request that has come over no connection. */
+  readonly handle: ApiServer['handle'];
   /** Records the duration of a finished store call. */
   observeStore(operation: string, seconds: number): void;
   /** Starts the periodic checks of aggregated servers. */
@@ -121,6 +123,7 @@ export function openServer(options: ServerOptions): OpenServer {
     listen: () => listener.listen(),
     connect: (certificate) => listener.connect({ certificate }),
     serve: (connection, certificate) => listener.serve(connection, { certificate }),
+    handle: api.handle.bind(api),
     observeStore: (operation, seconds) => metrics.storeCall(operation, seconds),
     probe: () => {
       peers.start();

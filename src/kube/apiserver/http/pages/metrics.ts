@@ -7,8 +7,11 @@ import { respondText } from '../respond.js';
 
 const BUCKETS = [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.5, 2, 3, 5, 10, 30, 60];
 
+/** All servers of a process share these metrics, because their timer and their observer cannot be stopped. */
+const PROCESS_METRICS = new Registry();
+
 export class ServerMetrics {
-  readonly registry = new Registry();
+  readonly registry: Registry;
   /** Requests in flight, except long-running ones. */
   readonly inflight = { readOnly: 0, mutating: 0 };
   /** Faults of the server itself, each of which ended a request or a connection. */
@@ -20,9 +23,10 @@ export class ServerMetrics {
 
   /** @param count cached objects of a kind, or null if its prefix has no cache */
   constructor(kinds: Kinds, count: (kind: Kind) => number | null) {
+    if (PROCESS_METRICS.getMetricsAsArray().length === 0) collectDefaultMetrics({ register: PROCESS_METRICS });
+    this.registry = Registry.merge([PROCESS_METRICS]);
     const registers = [this.registry];
     const labelNames = ['verb', 'group', 'version', 'resource', 'subresource', 'scope'];
-    collectDefaultMetrics({ register: this.registry });
     this.#requests = new Counter({
       name: 'apiserver_request_total',
       help: 'Requests by verb, group, version, resource, scope and code of the answer.',
