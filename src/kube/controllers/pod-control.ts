@@ -15,6 +15,9 @@ import {
   slowStart,
 } from '../kit/index.js';
 
+/** An informer that lists again never reports a pod that came and went meanwhile, so an owner that waits for pods also polls. */
+export const RECHECK_MS = 60_000;
+
 export class PodControl {
   readonly recorder: EventRecorder;
   /** Pods that `change` created or deleted, and the informer does not show yet. By key of the owner. */

@@ -4,7 +4,7 @@ import type { DaemonSet, Node, Pod } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
 import { DAEMON_SETS, keyOf, lookUp, NODES, on, PODS, runController, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
-import { PodControl } from '../pod-control.js';
+import { PodControl, RECHECK_MS } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { hashOf, REVISION_HASH, RevisionHistory } from '../revisions/history.js';
 import { semanticallyEqual } from '../semantic-equality.js';
@@ -90,6 +90,7 @@ class DaemonSets {
     } finally {
       await writeStatus(this.#context.client.resource(DAEMON_SETS), set, daemonStatus(input, collisions));
     }
+    if (!act || !expectations.fulfilled(key)) waits.push(RECHECK_MS);
     return soonest(waits);
   }
 

@@ -174,15 +174,12 @@ export class OwnerGraph {
   #transit(node: GraphNode, { metadata }: KubeObject): void {
     const { deletionTimestamp, finalizers = [] } = metadata;
     if (deletionTimestamp === undefined) return;
-    const before = node.beingDeleted;
+    const wasWaiting = node.deletingDependents;
     node.beingDeleted = true;
-    if (finalizers.includes(ORPHAN)) {
-      // Repeated until all dependents are orphaned: an earlier attempt may have failed halfway.
-      if (!before || node.dependents.size > 0) this.#listener.orphan(node);
-      return;
-    }
-    if (!finalizers.includes(FOREGROUND) || node.deletingDependents) return;
-    node.deletingDependents = true;
+    // A second deletion may change the propagation policy.
+    node.deletingDependents = finalizers.includes(FOREGROUND);
+    if (finalizers.includes(ORPHAN)) return this.#listener.orphan(node);
+    if (wasWaiting || !node.deletingDependents) return;
     for (const dependent of node.dependents) this.#listener.check(dependent);
     this.#listener.check(node);
   }

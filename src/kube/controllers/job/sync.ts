@@ -4,7 +4,7 @@ import { timeText } from '../../api/time-text.js';
 import type { ControllerContext, Draft, EventRecorder, Source, WorkQueue } from '../../kit/index.js';
 import { controllerOf, JOBS, keyOf, NAMESPACES, on, orNull, PODS, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
-import { PodControl } from '../pod-control.js';
+import { PodControl, RECHECK_MS } from '../pod-control.js';
 import { isActive, isFinished, isReady, isTerminating } from '../pods.js';
 import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
@@ -100,6 +100,7 @@ export class JobSync {
     await Promise.all(sum.release.map((pod) => this.release(pod)));
     const deadline = deadlineIn(changed, now);
     if (deadline !== undefined && outcome === null) this.#queue.addAfter(key, deadline + 1);
+    if (!fulfilled || !this.#control.expectations.fulfilled(key)) this.#queue.addAfter(key, RECHECK_MS);
     // Thrown last: a Job whose pods are rejected still has to count its finished pods and to meet its deadline.
     if (error !== null) throw error;
   }

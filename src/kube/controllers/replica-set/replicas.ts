@@ -1,9 +1,9 @@
 import type { Pod, ReplicaSet, ReplicationController } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Draft, Gvr, Informer, StartController } from '../../kit/index.js';
-import { controllerOf, lookUp, PODS, runController } from '../../kit/index.js';
+import { controllerOf, lookUp, PODS, runController, soonest } from '../../kit/index.js';
 import type { ChildrenOptions } from '../children.js';
 import { Children } from '../children.js';
-import { PodControl, podOfTemplate } from '../pod-control.js';
+import { PodControl, podOfTemplate, RECHECK_MS } from '../pod-control.js';
 import { isActive, isTerminating, nextAvailable } from '../pods.js';
 import { writeStatus } from '../write-status.js';
 import { podsToDelete } from './deletion-order.js';
@@ -67,7 +67,8 @@ class Replicas {
     const failure = act ? failureOf(set, mine, error) : knownFailure(set);
     await writeStatus(client.resource(this.#kind.gvr), set, replicaStatus(set, mine, failure, now));
     if (error !== null) throw error;
-    return nextAvailable(mine, set.spec.minReadySeconds, now);
+    const recheck = this.#control.expectations.fulfilled(key) && act ? undefined : RECHECK_MS;
+    return soonest([nextAvailable(mine, set.spec.minReadySeconds, now), recheck]);
   }
 
   /** @returns the first error, or null */

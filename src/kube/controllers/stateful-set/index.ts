@@ -12,14 +12,16 @@ import {
   runController,
   STATEFUL_SETS,
   slowStart,
+  soonest,
 } from '../../kit/index.js';
 import { Children } from '../children.js';
+import { RECHECK_MS } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { REVISION_HASH, RevisionHistory, templateOf } from '../revisions/history.js';
 import { writeStatus } from '../write-status.js';
 import { newPod, ordinalOf } from './identity.js';
 import { NumberedPods } from './numbered-pods.js';
-import type { PlanInput, Step } from './plan.js';
+import type { Step } from './plan.js';
 import { plan, setStatus } from './plan.js';
 
 const NAME = 'statefulset-controller';
@@ -48,9 +50,13 @@ class StatefulSets {
 
   run(): Controller {
     const claims = this.#context.informers.of(PERSISTENT_VOLUME_CLAIMS);
+    // A pod of another owner, such as an earlier set of this name, may have held a name that the set needs.
+    const freedNames = on(this.#context.informers.of(PODS), (pod, { isDeleted }) =>
+      isDeleted ? [keyOf(pod).replace(/-\d+$/, '')] : [],
+    );
     return runController(this.#context, {
       name: NAME,
-      sources: [on(this.#sets), this.#children, this.#history.revisions, reads(claims)],
+      sources: [on(this.#sets), this.#children, freedNames, this.#history.revisions, reads(claims)],
       workers: WORKERS,
       sync: (key) => this.#sync(key),
     });
@@ -65,19 +71,19 @@ class StatefulSets {
     const names = { current: current.metadata.name ?? '', update: update.metadata.name ?? '' };
     const now = this.#context.clock.now();
     const input = { set, pods, ...names, now };
+    const steps = plan(input);
     try {
-      await this.#carryOut(input, { current, update });
+      await this.#carryOut(set, steps, { current, update });
     } finally {
       await writeStatus(this.#context.client.resource(STATEFUL_SETS), set, setStatus(input, collisions));
     }
     const used = [...Object.values(names), ...pods.map((pod) => pod.metadata.labels?.[REVISION_HASH] ?? '')];
     if (!isTerminating(set)) await this.#history.truncate(set, all, new Set(used));
-    return nextAvailable(pods, set.spec.minReadySeconds, now);
+    const recheck = steps.some((step) => step.do === 'create') ? RECHECK_MS : undefined;
+    return soonest([nextAvailable(pods, set.spec.minReadySeconds, now), recheck]);
   }
 
-  async #carryOut(input: PlanInput, revisions: BothRevisions): Promise<void> {
-    const { set } = input;
-    const steps = plan(input);
+  async #carryOut(set: StatefulSet, steps: readonly Step[], revisions: BothRevisions): Promise<void> {
     if (set.spec.podManagementPolicy === 'Parallel') {
       const { error } = await slowStart(steps.length, (i) => this.#take(set, steps[i]!, revisions));
       if (error !== null) throw error;
