@@ -42,6 +42,10 @@ function bugsNamed(name: string): PlantedBug[] {
 
 /** Fills a folder with a build that has the bug. @returns the search's worker in that build */
 function plant(bug: PlantedBug, copy: string): URL {
+  cpSync(join(REPO_ROOT, 'dist', 'kube'), join(copy, 'dist', 'kube'), {
+    recursive: true,
+    filter: (path) => !/\.(map|ts)$/.test(path),
+  });
   copyMutated(copy, [bug]);
   const suites = join(copy, 'dist-suites');
   for (const folder of ['faults', 'sim', 'store', 'support']) {
@@ -55,11 +59,11 @@ function plant(bug: PlantedBug, copy: string): URL {
 }
 
 /** @returns whether the search has found the bug */
-async function measure({ name }: PlantedBug, workerUrl: URL, seed: number): Promise<boolean> {
+async function measure({ name, layer }: PlantedBug, workerUrl: URL, seed: number): Promise<boolean> {
   const began = cpuSeconds();
   const limit = positive('cpu-seconds', values['cpu-seconds']);
   const failure = await new SearchPool({
-    layers: LAYER_NAMES,
+    layers: layer === undefined ? LAYER_NAMES : [layer],
     layerOptions: { kinds: null, mutants: [], isPlain: false },
     seed,
     runs: Number.POSITIVE_INFINITY,

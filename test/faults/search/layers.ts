@@ -21,20 +21,20 @@ export const LAYERS = {
   state: { title: 'the state machine', share: 9, ...CHEAP, load: async () => (await import('./state-layer.js')).state },
   api: {
     title: 'the API',
-    share: 15,
+    share: 14,
     batch: 5,
     hangSeconds: 60,
     load: async () => (await import('./api-layer.js')).api,
   },
   clusters: {
     title: 'clusters',
-    share: 36,
+    share: 32,
     ...COSTLY,
     load: async () => (await import('./cluster-layers.js')).clusters,
   },
   helpers: {
     title: "the client's helpers",
-    share: 13,
+    share: 12,
     ...COSTLY,
     load: async () => (await import('./helpers-layer.js')).helpers,
   },
@@ -49,6 +49,13 @@ export const LAYERS = {
     share: 5,
     ...COSTLY,
     load: async () => (await import('./cluster-layers.js')).scenarios,
+  },
+  controllers: {
+    title: 'the controllers',
+    share: 6,
+    batch: 5,
+    hangSeconds: 60,
+    load: async () => (await import('./controllers-layer.js')).controllers,
   },
 } satisfies Record<string, LayerSpec>;
 

@@ -1,8 +1,11 @@
 /** One-line bugs by which `npm run suite -- planted` measures `npm run test:faults`. The search has no settings for any of them. */
 import type { Edit } from '../../../src/sim/selftest/mutants/mutant.js';
+import type { LayerName } from './layers.js';
 
 export interface PlantedBug extends Edit {
   readonly name: string;
+  /** The only layer that runs the edited code. Default: all layers search. */
+  readonly layer?: LayerName;
 }
 
 function bug(name: string, module: string, from: string, to: string): PlantedBug {
@@ -148,4 +151,78 @@ const holdout = [
   bug('delete-keeps-lease', 'mvcc/write-txn', 'this.#leases?.detach(key);', ''),
 ];
 
-export const PLANTED_BUGS = { classic, tuning, holdout };
+function controllerBug(name: string, module: string, from: string, to: string): PlantedBug {
+  return { name, file: `kube/controllers/${module}.js`, from, to, layer: 'controllers' };
+}
+
+/** Bugs that the controllers of Keel 0.10.0 had. */
+const controllers = [
+  controllerBug(
+    'rollout-trusts-stale-status',
+    'deployment/rolling',
+    'Math.min(availableOf(set), replicasOf(set))',
+    'availableOf(set)',
+  ),
+  controllerBug(
+    'deleted-crd-leaves-dependents',
+    'garbage-collector/collector',
+    'dependent.deletedOwners.includes(ref.uid)',
+    'false',
+  ),
+  controllerBug(
+    'rejected-pod-stops-job-status',
+    'job/sync',
+    'const status = this.#status(',
+    'if (error !== null) throw error; const status = this.#status(',
+  ),
+];
+
+/** Each is modelled on a bug that Kubernetes has fixed. The numbers are those of github.com/kubernetes/kubernetes. */
+const upstream = [
+  // Pull request 42097: nothing looked at a ReplicaSet again after minReadySeconds.
+  controllerBug(
+    'replica-never-available',
+    'replica-set/replicas',
+    'nextAvailable(mine, set.spec.minReadySeconds, now)',
+    'undefined',
+  ),
+  // Pull request 121389: a StatefulSet did not restart a pod in the phase Succeeded.
+  controllerBug(
+    'succeeded-stateful-pod-stays',
+    'stateful-set/plan',
+    'if (isFinished(pod)) {',
+    "if (podPhase(pod) === 'Failed') {",
+  ),
+  // Issue 119234: the update of a Parallel StatefulSet ignored minReadySeconds.
+  controllerBug(
+    'parallel-update-does-not-wait',
+    'stateful-set/plan',
+    'isAvailable(pod, set.spec.minReadySeconds, now); const existing',
+    '(!monotonic || isAvailable(pod, set.spec.minReadySeconds, now)); const existing',
+  ),
+  // Pull request 123233: old pods that were unavailable did not count towards maxUnavailable.
+  controllerBug(
+    'unready-old-daemon-not-counted',
+    'daemon-set/plan',
+    'unavailable - down - dead.length',
+    'unavailable - down',
+  ),
+  // Pull request 73401: a DaemonSet kept the pending pod of a deleted node.
+  controllerBug(
+    'daemon-of-deleted-node-stays',
+    'daemon-set/plan',
+    '!pod.spec.nodeName && !isTerminating(pod)',
+    'false',
+  ),
+  // Issue 46776 and pull request 110115: the addresses of pods that had ended were published.
+  controllerBug('ended-pod-stays-an-endpoint', 'endpoints/service-pods', '&& !isFinished(pod)', ''),
+  // Pull request 94730: a Service that was created again relied on the slices of the former one.
+  controllerBug(
+    'slice-of-former-service-is-used',
+    'endpoint-slices/slice-writer',
+    'controllerOf(slice)?.uid === by?.owner.metadata.uid',
+    'true',
+  ),
+];
+
+export const PLANTED_BUGS = { classic, tuning, holdout, controllers, upstream };

@@ -1,0 +1,34 @@
+/** Reads objects for the rules, which share no code with the controllers that they check. */
+import type { KubeObject } from '../../../src/kube/api/object.js';
+
+/** The namespace of all workloads. */
+export const NAMESPACE = 'shop';
+/** A resource of the nodes, of which each pod needs one unit, unless it is a daemon. */
+export const SLOT = 'example.com/slot';
+
+export const nameOf = (object: KubeObject): string => object.metadata.name!;
+export const uidOf = (object: KubeObject): string => object.metadata.uid!;
+export const titleOf = (object: KubeObject): string => `${object.kind} ${nameOf(object)}`;
+export const isDeleting = (object: KubeObject): boolean => object.metadata.deletionTimestamp !== undefined;
+export const ownersOf = (object: KubeObject) => object.metadata.ownerReferences ?? [];
+export const isOwnedBy = (object: KubeObject, owner: KubeObject): boolean =>
+  ownersOf(object).some(({ uid }) => uid === uidOf(owner));
+export const hasFinalizer = (object: KubeObject | undefined, name: string): boolean =>
+  object?.metadata.finalizers?.includes(name) === true;
+
+const conditionOf = (object: KubeObject, type: string) =>
+  object.status?.conditions?.find((condition: { type: string }) => condition.type === type);
+export const holds = (object: KubeObject, type: string): boolean => conditionOf(object, type)?.status === 'True';
+
+/** Returns the image of a pod, or of a workload's template. */
+export const imageOf = ({ spec }: KubeObject): string => (spec.template?.spec ?? spec).containers[0].image;
+export const hasEnded = (pod: KubeObject): boolean => ['Succeeded', 'Failed'].includes(pod.status.phase);
+export const isActive = (pod: KubeObject): boolean => !hasEnded(pod) && !isDeleting(pod);
+export const isReady = (pod: KubeObject): boolean => holds(pod, 'Ready');
+
+export function isAvailable(pod: KubeObject | undefined, workload: KubeObject, atMs = Date.now()): boolean {
+  if (pod === undefined || !isActive(pod) || !isReady(pod)) return false;
+  return Date.parse(conditionOf(pod, 'Ready').lastTransitionTime) + (workload.spec.minReadySeconds ?? 0) * 1000 <= atMs;
+}
+
+export const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);

@@ -1,0 +1,80 @@
+import type { KubeObject } from '../../../../src/kube/api/object.js';
+import type { History } from '../history.js';
+import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf } from '../objects.js';
+import type { Rule } from './rule.js';
+import { victimOf } from './rule.js';
+
+const FOREGROUND = 'foregroundDeletion';
+const actor = 'garbage-collector-controller';
+
+/** Returns the dependents that the garbage collector must know of. It may rightly miss those that are newer than the last rest. */
+function knownDependents(owner: KubeObject, history: History): KubeObject[] {
+  return history
+    .ownedBy(owner)
+    .filter((object) => history.atRest(object) && history.viewsOf(object).every((view) => isOwnedBy(view, owner)));
+}
+
+/** Kubernetes cannot look up an owner whose CRD is gone. So it relies on having seen the deletion, and on remembering that. */
+function mayStay(dependent: KubeObject, history: History): boolean {
+  const widget = ownersOf(dependent).find(({ kind }) => kind === 'Widget');
+  if (widget === undefined || history.all('CustomResourceDefinition').length > 0) return false;
+  const hasBoth = (objects: readonly KubeObject[]) =>
+    [widget.uid, uidOf(dependent)].every((uid) => objects.map(uidOf).includes(uid));
+  const hadFault = history.timeline.some((entry) => 'text' in entry && /crash|informer of widgets/.test(entry.text));
+  return hadFault || !history.rests.some(hasBoth);
+}
+
+export const DELETION_RULES: Rule[] = [
+  {
+    says: 'Nothing with a living owner is collected, and nothing without owners',
+    upstream: 'garbagecollector: attemptToDeleteItem and classifyReferences',
+    actor,
+    onWrite(write, history) {
+      const victim = victimOf(write);
+      // The API server frees the address of a Service within the request that removes the Service.
+      if (victim === undefined || victim.kind === 'IPAddress') return false;
+      if (ownersOf(victim).length === 0) return `${titleOf(victim)} has no owner`;
+      const living = ownersOf(victim)
+        .map(({ uid }) => history.withUid(uid))
+        .find((owner) => owner && !history.viewsOf(owner).some((view) => hasFinalizer(view, FOREGROUND)));
+      return living && `${titleOf(victim)} belongs to ${titleOf(living)}`;
+    },
+  },
+  {
+    says: 'An owner that is deleted with Foreground or Orphan stays until its dependents are gone or released',
+    upstream: 'garbagecollector: processDeletingDependentsItem and attemptToOrphanWorker',
+    actor,
+    onWrite({ before, after, object: owner }, history) {
+      const drops = (finalizer: string) => hasFinalizer(before, finalizer) && !hasFinalizer(after, finalizer);
+      if (!drops('orphan') && !drops(FOREGROUND)) return false;
+      const blocks = (object: KubeObject) =>
+        ownersOf(object).some((ref) => ref.uid === uidOf(owner) && ref.blockOwnerDeletion);
+      const left = knownDependents(owner, history).find((object) => drops('orphan') || blocks(object));
+      return left && `${titleOf(left)} still belongs to ${titleOf(owner)}`;
+    },
+  },
+  {
+    says: 'No dependent outlives its owner',
+    upstream: 'garbagecollector: processGraphChanges and attemptToDeleteItem',
+    atEnd(object, history) {
+      if (mayStay(object, history)) return false;
+      const gone = ownersOf(object).find(({ uid }) => history.withUid(uid) === undefined);
+      return gone && `${titleOf(object)} still belongs to the deleted ${gone.kind} ${gone.name}`;
+    },
+  },
+  {
+    says: 'A namespace is removed only when it is empty',
+    upstream: 'namespace/deletion: Delete and deleteAllContent',
+    kind: 'Namespace',
+    onWrite({ after, object: namespace }, history) {
+      const left =
+        after === undefined && history.all().find(({ metadata }) => metadata.namespace === nameOf(namespace));
+      return left && `${titleOf(left)} is left`;
+    },
+  },
+  {
+    says: 'Every deletion completes',
+    upstream: 'garbagecollector: removeFinalizer; namespace/deletion: finalizeNamespace; podgc: gc',
+    atEnd: (object) => isDeleting(object) && `${titleOf(object)} is still being deleted`,
+  },
+];

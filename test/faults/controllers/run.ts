@@ -1,0 +1,120 @@
+import type { Logger } from '../../../src/base/util/interfaces/log.js';
+import { nullLogger } from '../../../src/base/util/interfaces/log.js';
+import type { Event } from '../../../src/base/wire/index.js';
+import type { Counts } from '../search/layer.js';
+import { Director } from './director.js';
+import type { Entry, History, Write } from './history.js';
+import { INITIAL_OBJECTS } from './manifests.js';
+import { titleOf } from './objects.js';
+import { checkObjects, checkWrite, NO_EXCEPTION, WRITES_STOP } from './rules/index.js';
+import type { Violation } from './rules/rule.js';
+import type { Scenario } from './scenario.js';
+import { create } from './world/client.js';
+import { EventLoop } from './world/event-loop.js';
+import type { World } from './world/world.js';
+import { startWorld } from './world/world.js';
+
+export interface Outcome {
+  readonly violation: Violation | null;
+  /** It ends at the violation. */
+  readonly timeline: readonly Entry[];
+  readonly counts: Counts;
+}
+
+/** The time for which the last step and its fault take effect. A silent node loses its pods within it. */
+const AFTERMATH_MS = 40_000;
+/** A run ends when its rules hold after this long without a write. The longest period of a controller is 30 s. */
+const QUIET_MS = 35_000;
+/** A work queue backs off for up to 1,000 s, and a Job for up to 600 s. */
+const SETTLE_MS = 3_000_000;
+const WRITES_MAX = 5000;
+
+/** The writes that make an idle cluster. All runs of a thread begin with them. */
+let idleCluster: readonly Event[] | undefined;
+
+function makeIdleCluster(): Promise<Event[]> {
+  const loop = new EventLoop(2 ** 31);
+  return loop.drive(async () => {
+    const options = { earlier: [], latencyMs: 1, hasHeartbeats: false, log: nullLogger, onWrite() {} };
+    const world = await startWorld(loop, options);
+    for (const object of INITIAL_OBJECTS) await create(world.user, object);
+    await loop.sleep(500);
+    await world.stop();
+    return world.store.events;
+  });
+}
+
+export async function play(scenario: Scenario): Promise<Outcome> {
+  const earlier = (idleCluster ??= await makeIdleCluster());
+  const loop = new EventLoop(scenario.seed);
+  return loop.drive(() => new Run().perform(loop, scenario, earlier));
+}
+
+class Run {
+  #world!: World;
+  #failure: Omit<Outcome, 'counts'> | undefined;
+  #writes = 0;
+  #lastWrite: Write | undefined;
+
+  async perform(loop: EventLoop, scenario: Scenario, earlier: readonly Event[]): Promise<Outcome> {
+    const { steps, latencyMs } = scenario;
+    const hasHeartbeats = steps.some(({ action }) => 'fate' in action && action.fate === 'falls silent');
+    const onWrite = this.#check.bind(this);
+    const world = await startWorld(loop, { earlier, latencyMs, hasHeartbeats, log: this.#logger(), onWrite });
+    this.#world = world;
+    try {
+      const director = new Director(world, scenario);
+      await director.takeSteps();
+      await loop.sleep(AFTERMATH_MS);
+      world.network.heal();
+      await this.#waitFor(() => checkObjects('afterFaults', world.history));
+      await director.heal();
+      const isQuiet = () => loop.now - this.#lastWrite!.atMs >= QUIET_MS;
+      await this.#waitFor(() => (isQuiet() ? checkObjects('atEnd', world.history) : this.#restless()));
+      const counts = { writes: this.#writes, faults: world.network.struck };
+      return { violation: null, timeline: world.history.timeline, ...this.#failure, counts };
+    } finally {
+      await world.stop();
+    }
+  }
+
+  #fail(violation: Violation): void {
+    this.#failure ??= { violation, timeline: [...this.#world.history.timeline] };
+    this.#world.stopControllers();
+  }
+
+  #check(write: Write, history: History): void {
+    if (write.object.kind === 'Node' && write.actor === 'the kubelet') return;
+    this.#lastWrite = write;
+    const violation = ++this.#writes > WRITES_MAX ? this.#restless() : checkWrite(write, history);
+    if (violation !== null) this.#fail(violation);
+  }
+
+  /** Waits until the check finds nothing, and fails the run if that takes too long. */
+  async #waitFor(check: () => Violation | null): Promise<void> {
+    const { loop } = this.#world;
+    const deadline = loop.now + SETTLE_MS;
+    while (this.#failure === undefined) {
+      const violation = check();
+      if (violation === null) return;
+      if (loop.now > deadline) this.#fail(violation);
+      await loop.sleep(10_000);
+    }
+  }
+
+  #restless(): Violation {
+    const { actor, object } = this.#lastWrite!;
+    return { rule: WRITES_STOP, seen: `${actor} still writes ${titleOf(object)}` };
+  }
+
+  /** A work queue logs only the message of an exception, so those of a TypeError are told by their words. */
+  #logger(): Logger {
+    const error: Logger['error'] = (text, fields) =>
+      this.#fail({ rule: NO_EXCEPTION, seen: `${text} ${JSON.stringify(fields)}` });
+    const warn: Logger['warn'] = (text, fields) => {
+      if (fields?.stack || /^Cannot |is not (a function|iterable)/.test(`${fields?.error}`)) error(text, fields);
+    };
+    const log: Logger = { ...nullLogger, error, warn, with: () => log };
+    return log;
+  }
+}

@@ -1,0 +1,161 @@
+/** What fast-check draws. It shrinks each choice towards its first value. */
+import fc from 'fast-check';
+
+type Drawn<A> = A extends fc.Arbitrary<infer T> ? T : never;
+
+const among = <const T>(...values: T[]): fc.Arbitrary<T> => fc.constantFrom(...values);
+const between = (min: number, max: number) => fc.integer({ min, max });
+const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
+
+const readiness = among('soon', 'soon', 'late', 'never');
+const minReadySeconds = among(0, 0, 3);
+const revisionHistoryLimit = among(10, 10, 0);
+const rolling = <const T>(rollingUpdate: T) => ({ type: 'RollingUpdate', rollingUpdate });
+
+const deployment = fc.record({
+  replicas: between(1, 4),
+  minReadySeconds,
+  revisionHistoryLimit,
+  strategy: among<object>(
+    rolling({ maxSurge: 1, maxUnavailable: 0 }),
+    rolling({ maxSurge: 2, maxUnavailable: 0 }),
+    rolling({ maxSurge: 0, maxUnavailable: 1 }),
+    rolling({ maxSurge: 1, maxUnavailable: 1 }),
+    rolling({ maxSurge: '25%', maxUnavailable: '25%' }),
+    { type: 'Recreate' },
+  ),
+});
+
+const statefulSet = fc.record({
+  replicas: between(1, 3),
+  minReadySeconds,
+  revisionHistoryLimit,
+  podManagementPolicy: among('OrderedReady', 'Parallel'),
+  updateStrategy: among<object>({}, {}, rolling({ partition: 1 }), { type: 'OnDelete' }),
+});
+
+const daemonSet = fc.record({
+  minReadySeconds,
+  revisionHistoryLimit,
+  updateStrategy: among<object>({}, {}, rolling({ maxUnavailable: 2 }), rolling({ maxSurge: 1, maxUnavailable: 0 }), {
+    type: 'OnDelete',
+  }),
+});
+
+const job = fc
+  .tuple(
+    fc.record({ parallelism: between(1, 3), backoffLimit: among(6, 1, 0) }),
+    among<object>(
+      { completions: 3 },
+      {},
+      { completions: 3, completionMode: 'Indexed' },
+      { completions: 2, completionMode: 'Indexed', backoffLimitPerIndex: 1 },
+    ),
+    among<object>(
+      {},
+      { podReplacementPolicy: 'Failed' },
+      { podFailurePolicy: { rules: [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget' }] }] } },
+    ),
+    among<object>({}, { activeDeadlineSeconds: 15 }),
+  )
+  .map((parts): object => Object.assign({}, ...parts));
+
+const workloadOf = <const K>(kind: K, spec: fc.Arbitrary<object>) =>
+  fc.record({ kind: fc.constant(kind), spec, readiness: among('soon', 'soon', 'soon', 'late', 'never') });
+
+const WORKLOADS = {
+  Deployment: workloadOf('Deployment', deployment),
+  ReplicaSet: workloadOf('ReplicaSet', fc.record({ replicas: between(1, 3), minReadySeconds })),
+  StatefulSet: workloadOf('StatefulSet', statefulSet),
+  DaemonSet: workloadOf('DaemonSet', daemonSet),
+  Job: workloadOf('Job', job),
+  /** A Widget is a custom resource that owns ConfigMaps. */
+  Widget: workloadOf('Widget', fc.record({ configMaps: between(1, 3) })),
+};
+const workload = fc.oneof(...Object.values(WORKLOADS));
+
+const action = <const D, T extends object>(weight: number, does: D, fields: { [K in keyof T]: fc.Arbitrary<T[K]> }) =>
+  weighted(
+    weight,
+    fc.record({ does: fc.constant(does), ...fields }) as fc.Arbitrary<unknown> as fc.Arbitrary<{ does: D } & T>,
+  );
+
+const propagationPolicy = among('Background', 'Foreground', 'Orphan');
+/** node-1 always stays, and has room for all pods. */
+const node = among('node-2', 'node-3');
+
+const rollouts = [action(14, 'roll out', { readiness }), action(3, 'roll back', {})];
+const scale = action(5, 'scale', { replicas: between(0, 4) });
+const pause = action(3, 'pause or resume', {});
+const deleteCrd = action(5, 'delete the CRD', {});
+const deletions = [
+  action(4, 'delete', { propagationPolicy, createsAgain: fc.boolean() }),
+  action(1, 'create', {}),
+  action(1, 'delete the namespace', {}),
+];
+const mishaps = [
+  action(8, 'strike a pod', {
+    pod: between(0, 3),
+    fate: among('fails', 'exits', 'turns unready', 'is evicted', 'is deleted by force', 'loses its labels'),
+  }),
+  action(3, 'strike a node', { node, fate: among('is deleted', 'changes its pool', 'falls silent') }),
+  action(2, 'forbid new pods', {}),
+  action(1, 'delete the Service', { propagationPolicy, createsAgain: fc.boolean() }),
+  ...deletions,
+];
+const anyAction = fc.oneof(...rollouts, scale, pause, deleteCrd, ...mishaps);
+
+const stall = {
+  /** `workload` is the resource of the step's workload, and `revisions` is that of its ReplicaSets or ControllerRevisions. */
+  informer: among('pods', 'pods', 'pods', 'workload', 'workload', 'revisions', 'nodes', 'services', 'endpointslices'),
+  forMs: among(500, 3000, 20_000),
+};
+const skips = between(0, 8);
+
+const faults = fc.oneof(
+  action(3, 'lag', stall),
+  action(2, 'relist', stall),
+  action(1, 'crash', { skips, strikes: among(1) }),
+  action(2, 'reject', { skips, strikes: among(1, 3, 8) }),
+  action(2, 'lose', { skips, strikes: among(1, 3) }),
+);
+
+function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<Action>) {
+  const step = fc.record({
+    afterMs: among(10_000, 10_000, 2000, 2000, 300, 5, 30_000),
+    workload: between(0, 1),
+    /** It begins just before the action, which gives it writes and events to strike. */
+    fault: fc.option(faults, { freq: 2 }),
+    action: actions,
+  });
+  return fc.record({
+    steps: fc.array(step, { maxLength: 6, size: 'max' }),
+    workloads,
+    /** Whether admission rejects all pods from the start. */
+    forbidsPods: between(0, 11).map((lot) => lot === 11),
+    hasService: among(false, false, true),
+    /** It strikes while the workloads are created. */
+    fault: fc.option(faults, { freq: 2 }),
+    /** The longest time that a request, a response or an event travels. */
+    latencyMs: among(2, 20, 300),
+    seed: fc.noShrink(fc.nat()),
+  });
+}
+
+const alone = (kind: Workload['kind'], actions: fc.WeightedArbitrary<Action>[]) =>
+  scenariosOf(fc.tuple(WORKLOADS[kind] as fc.Arbitrary<Workload>), fc.oneof(...actions));
+
+export const scenarios = fc.oneof(
+  weighted(5, alone('Deployment', [...rollouts, scale, pause, ...mishaps])),
+  weighted(1, alone('ReplicaSet', [scale, ...mishaps])),
+  weighted(3, alone('StatefulSet', [...rollouts, scale, ...mishaps])),
+  weighted(3, alone('DaemonSet', [...rollouts, ...mishaps])),
+  weighted(4, alone('Job', [scale, pause, ...mishaps])),
+  weighted(2, alone('Widget', [deleteCrd, ...deletions])),
+  weighted(1, scenariosOf(fc.tuple(workload, workload), anyAction)),
+);
+
+export type Scenario = Drawn<typeof scenarios>;
+export type Workload = Drawn<typeof workload>;
+export type Action = Drawn<typeof anyAction>;
+export type Fault = Drawn<typeof faults>;

@@ -1,0 +1,112 @@
+/** Keel's API server without files, a port or HTTP's framing, which would take most of a run's time. */
+import type { IncomingMessage } from 'node:http';
+import { Readable, Writable } from 'node:stream';
+import { makeCertificate } from '../../../../src/base/pki/certificate.js';
+import type { Logger } from '../../../../src/base/util/interfaces/log.js';
+import { newTokenKey } from '../../../../src/kube/apiserver/authn/index.js';
+import type { ApiResponse } from '../../../../src/kube/apiserver/http/exchange.js';
+import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
+import { usualRanges } from '../../../../src/kube/app/address-ranges.js';
+import type { KubeOptions } from '../../../../src/kube/app/options.js';
+import { validity } from '../../../../src/kube/app/pki.js';
+import type { Site } from '../../../../src/kube/app/start-kube.js';
+import { openAccess, openApi } from '../../../../src/kube/app/start-kube.js';
+import { TimedClient } from '../../../../src/kube/app/timed-client.js';
+import type { Answer } from '../../../../src/kube/kit/http-response.js';
+import type { EventLoop } from './event-loop.js';
+import type { MemoryStore } from './memory-store.js';
+
+export interface Request {
+  readonly actor: string;
+  readonly method: string;
+  readonly path: string;
+  readonly body?: string | undefined;
+  readonly contentType?: string | undefined;
+}
+
+export interface Server {
+  /** @param watch gets the events of a watch, and ends it */
+  send(request: Request, watch?: { onLine(line: string): void; signal: AbortSignal }): Promise<Answer>;
+  /** Returns who is writing now. Nearly all requests end in the turn in which they begin, so that is the latest open one. */
+  writer(): string;
+  stop(): Promise<void>;
+}
+
+const ADMIN = { certificate: { commonName: 'kubernetes-admin', organizations: ['system:masters'] } };
+const tokenKey = newTokenKey();
+const ca = makeCertificate({ commonName: 'unused', isCa: true, ...validity(Date.now(), 'ca') });
+const SITE: Site = {
+  ...usualRanges({}),
+  bindAddress: '127.0.0.1',
+  address: '127.0.0.1',
+  hosts: [],
+  serviceIp: '10.96.0.1',
+  pki: { ca, server: ca, admin: ca, kubeletClient: ca, frontProxyCa: ca, frontProxyClient: ca, tokenKey },
+  listen: async () => 6443,
+};
+
+export async function startServer(loop: EventLoop, store: MemoryStore, log: Logger): Promise<Server> {
+  // The store never fails, so the long timers of its client, for timeouts and probes, never fire.
+  const timers = {
+    set: (ms: number, fire: () => void) => ms < 100 && loop.set(ms, fire),
+    clear: loop.clear,
+    defer: loop.defer,
+  };
+  const client = new TimedClient({ endpoints: 'memory:2379', dialer: store, env: { ...loop.env(), timers } });
+  const registry = openRegistry(client, { compactionIntervalMs: 0, bookmarkIntervalMs: 0, logger: log });
+  const options: KubeOptions = { endpoints: [], dataDir: '', authorization: 'AlwaysAllow', tokenKey, log };
+  const closers: (() => unknown)[] = [() => registry.stop(), () => client.close()];
+  const onClose = (close: () => unknown) => void closers.unshift(close);
+  const access = await openAccess(options, registry, SITE, onClose);
+  const { server } = await openApi(options, { client, registry }, SITE, access, [], onClose);
+  const writing = new Set<Request>();
+  return {
+    writer: () => [...writing].at(-1)?.actor ?? 'the API server',
+    async send(request, watch) {
+      const response = new Response(watch?.onLine);
+      watch?.signal.addEventListener('abort', () => response.destroy());
+      if (request.method !== 'GET') writing.add(request);
+      await server.handle(incoming(request), response, ADMIN);
+      writing.delete(request);
+      return { status: response.statusCode, body: response.body, retryAfterMs: undefined };
+    },
+    async stop() {
+      for (const close of closers) await close();
+    },
+  };
+}
+
+function incoming({ method, path, body, contentType = 'application/json' }: Request): IncomingMessage {
+  const stream = new Readable();
+  if (body !== undefined) stream.push(body);
+  stream.push(null);
+  const headers = { accept: 'application/json', 'content-type': contentType };
+  const head = { method, url: path, headers, headersDistinct: {}, complete: true, socket: {} };
+  return Object.assign(stream, head) as unknown as IncomingMessage;
+}
+
+class Response extends Writable implements ApiResponse {
+  statusCode = 0;
+  headersSent = false;
+  body = '';
+  readonly #onLine: ((line: string) => void) | undefined;
+
+  constructor(onLine: ((line: string) => void) | undefined) {
+    super();
+    this.#onLine = onLine;
+  }
+
+  writeHead(status: number): this {
+    this.statusCode = status;
+    this.headersSent = true;
+    return this;
+  }
+
+  flushHeaders(): void {}
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    if (this.#onLine !== undefined && this.statusCode === 200) this.#onLine(chunk.toString());
+    else this.body += chunk.toString();
+    done();
+  }
+}

@@ -1,0 +1,49 @@
+// @module-tag extended
+/** Scenarios in which the controllers once broke a rule of test/faults/controllers/rules/. */
+import { expect, test } from 'vitest';
+import { play } from '../../faults/controllers/run.js';
+import type { Action, Fault, Scenario, Workload } from '../../faults/controllers/scenario.js';
+import { describeFailure } from '../../faults/controllers/timeline.js';
+
+const step = (afterMs: Scenario['steps'][0]['afterMs'], action: Action, fault: Fault | null = null) => ({
+  afterMs,
+  action,
+  fault,
+  workload: 0,
+});
+
+async function expectRulesKept(kind: Workload['kind'], spec: object, more: Partial<Scenario>) {
+  const plain = { steps: [], forbidsPods: false, hasService: false, fault: null, latencyMs: 2 as const };
+  const { violation, timeline } = await play({
+    ...plain,
+    workloads: [{ kind, spec, readiness: 'soon' }],
+    seed: 1,
+    ...more,
+  });
+  expect(violation && describeFailure(violation, timeline)).toBeNull();
+  return timeline;
+}
+
+test('a StatefulSet that is created again while its former pod terminates gets a pod as soon as the name is free', async () => {
+  const steps = [step(10_000, { does: 'delete', propagationPolicy: 'Background', createsAgain: true })];
+  const timeline = await expectRulesKept('StatefulSet', { replicas: 1 }, { steps });
+  const writes = timeline.filter((entry) => 'object' in entry).filter(({ object }) => object.kind === 'Pod');
+  const removal = writes.findIndex(({ after }) => after === undefined);
+  expect(writes[removal + 1]!.atMs).toBeCloseTo(writes[removal]!.atMs, -2);
+});
+
+test.each(['ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job'] as const)(
+  'a %s replaces a pod that was created and deleted while its informer missed all events',
+  async (kind) => {
+    const steps = [step(2000, { does: 'strike a pod', pod: 0, fate: 'is deleted by force' })];
+    await expectRulesKept(kind, {}, { steps, fault: { does: 'relist', informer: 'pods', forMs: 3000 } });
+  },
+);
+
+test('an object is removed if its deletion with Foreground becomes one with Orphan after its pods are gone', async () => {
+  const steps = [
+    step(10_000, { does: 'delete', propagationPolicy: 'Foreground', createsAgain: false }),
+    step(5, { does: 'delete', propagationPolicy: 'Orphan', createsAgain: false }),
+  ];
+  await expectRulesKept('ReplicaSet', { replicas: 0 }, { steps, latencyMs: 20 });
+});
