@@ -153,7 +153,7 @@ const SUITES = [
     name: 'kube-differential',
     about: "requests, expressions and scenarios beside Kubernetes' own programs",
     tools: 'etcd-3.5 kubernetes',
-    steps: [suite('kube-differential'), suite('cel'), suite('control-planes')],
+    steps: [suite('kube-differential'), suite('cel'), suite('control-planes'), suite('control-planes --drawn 200')],
   },
   {
     name: 'kube-faults',

@@ -1,6 +1,7 @@
 /** `npm run suite -- control-planes`: the same scenarios run on Keel's controllers and scheduler, and on Kubernetes' own. */
 import { parseArgs } from 'node:util';
 import { Rng } from '../../src/base/util/rng.js';
+import { runDrawn } from '../kube/support/control-planes/drawn/run.js';
 import { NODES } from '../kube/support/control-planes/nodes.js';
 import { drawnPods } from '../kube/support/control-planes/scheduling.js';
 import { Stage } from '../kube/support/control-planes/stage.js';
@@ -12,8 +13,9 @@ import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run suite -- control-planes [OPTIONS] [SCENARIO...]
 
-  --seed N      draws the pods of the scenario "scheduling"; default 1
-  --pods N      their number; default 30
+  --drawn N     plays N drawn scenarios instead of the written ones, each from the next seed
+  --seed N      the first of these seeds, or the seed of the pods in the scenario "scheduling"; default 1
+  --pods N      the number of these pods; default 30
   --patience S  seconds after which a difference counts as lasting; default 120
 
 It needs Linux, and the programs of \`npm run tools -- etcd-3.5 kubernetes\`.
@@ -23,6 +25,7 @@ async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
+      drawn: { type: 'string' },
       seed: { type: 'string', default: '1' },
       pods: { type: 'string', default: '30' },
       patience: { type: 'string', default: '120' },
@@ -37,6 +40,10 @@ async function main(): Promise<number> {
   const all = { ...VOLUMES, ...NODES, ...WORKLOADS, scheduling };
   const unknown = positionals.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) throw new Error(`"${unknown}" is no scenario; there are ${Object.keys(all).join(', ')}`);
+  const seeds = Array.from({ length: Number(values.drawn) }, (_, i) => Number(values.seed) + i);
+  if (values.drawn !== undefined && (seeds.length === 0 || positionals.length > 0)) {
+    throw new Error('--drawn takes a positive number, and no names of scenarios');
+  }
   const lacks = missingProgram('kube-controller-manager') ?? missingProgram('kube-scheduler');
   if (lacks) throw new Error(lacks);
   const rerunStatus = rerunOnLoopback();
@@ -45,6 +52,7 @@ async function main(): Promise<number> {
 
   const planes = await Promise.all([Server.judge(), Server.keel(undefined, ['--node-monitor-grace-period=1h'])]);
   planes[0].runControllers();
+  if (seeds.length > 0) return (await runDrawn(planes, seeds, Number(values.patience) * 1000)) ? 0 : 1;
   const chosen = Object.entries(all).filter(([name]) => positionals.length === 0 || positionals.includes(name));
   const failed = new Set<Stage>();
   const attempt = async (stage: Stage, steps: () => Promise<void>): Promise<void> => {

@@ -14,7 +14,7 @@ const OTHER_NODES =
   /\d+ node\(s\) (didn't match Pod's node affinity\/selector|had untolerated taint[^,.]*|were unschedulable)/;
 
 function plain(value: Loose, key = ''): Loose {
-  if (MASKED.test(key) || key.endsWith('-hash')) return '<set>';
+  if (MASKED.test(key) || /[-/]hash$/.test(key)) return '<set>';
   if (typeof value === 'string') return value.replace(GENERATED, '$1-*');
   if (typeof value !== 'object' || value === null) return value ?? undefined;
   if (Array.isArray(value)) {

@@ -4,7 +4,7 @@ import type { Loose } from '../../../../src/kube/api/object.js';
 import type { Server } from '../differential/servers.js';
 import { comparable, differences } from './compare.js';
 
-const PATHS = {
+export const PATHS = {
   Namespace: '/api/v1/namespaces',
   Node: '/api/v1/nodes',
   PersistentVolume: '/api/v1/persistentvolumes',
@@ -20,6 +20,7 @@ const PATHS = {
   ReplicaSet: '/apis/apps/v1/namespaces/*/replicasets',
   StatefulSet: '/apis/apps/v1/namespaces/*/statefulsets',
   DaemonSet: '/apis/apps/v1/namespaces/*/daemonsets',
+  ControllerRevision: '/apis/apps/v1/namespaces/*/controllerrevisions',
   Job: '/apis/batch/v1/namespaces/*/jobs',
   PodDisruptionBudget: '/apis/policy/v1/namespaces/*/poddisruptionbudgets',
 } as const;
