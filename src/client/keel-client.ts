@@ -5,7 +5,7 @@ import { shareClass } from './across-packages.js';
 import type { CallOptions } from './calls/caller.js';
 import { Caller } from './calls/caller.js';
 import type { NewClientMessage } from './calls/diagnostics.js';
-import { newClient, publishReconnect } from './calls/diagnostics.js';
+import { madeClient, newClient, publishReconnect } from './calls/diagnostics.js';
 import { ClientCore } from './core/client-core.js';
 import type { Balance } from './core/endpoints.js';
 import type { ClientEnv } from './core/env.js';
@@ -150,6 +150,7 @@ export class KeelClient extends Namespace {
     this.cluster = new ClusterService(this.caller);
     this.maintenance = new MaintenanceService(this.caller);
     this.auth = new AuthService(this.caller);
+    madeClient.publish(this);
   }
 
   /** Drops the history of all keys below a revision. */

@@ -42,6 +42,8 @@ const sessionLost = channel('keel:session:lost');
 
 /** @internal keel/sim answers for the clients that are made inside of a run. A channel also reaches the other package's copy of this code. */
 export const newClient = channel('keel:sim:client');
+/** @internal The message is the finished client. keel/sim runs its methods in the process that has made it. */
+export const madeClient = channel('keel:sim:client:made');
 
 export interface NewClientMessage {
   overrides?: { readonly endpoints: readonly string[]; readonly dialer: Dialer; readonly env: ClientEnv };

@@ -23,6 +23,12 @@ export interface Host {
   readonly net: Net;
 }
 
+/** Work in real time, during which virtual time stands still. */
+interface RealWork {
+  readonly isBusy: boolean;
+  settle(): Promise<void>;
+}
+
 /**
  * Runs whole clients against a simulated cluster, for keel/sim and for the fault tests of the client's helpers. Clients are made
  * of promises, which the synchronous `keel sim` cannot wait for: here the promises settle after each event of a client.
@@ -108,12 +114,13 @@ export class ClientStage {
    * @param checkLimits is called before each turn, and throws if the run has taken too long
    * @throws the exception of a member or of a client's callback
    */
-  async drive<T>(promise: Promise<T>, checkLimits: () => void): Promise<T> {
+  async drive<T>(promise: Promise<T>, checkLimits: () => void, work?: RealWork): Promise<T> {
     const { engine } = this.cluster;
     let isOver = false;
     void promise.catch(() => {}).then(() => (isOver = true));
     for (;;) {
       await new Promise((settled) => setImmediate(settled));
+      if (work?.isBusy) await work.settle();
       if (this.#failure !== null) throw this.#failure.error;
       if (isOver) return promise;
       checkLimits();

@@ -15,6 +15,19 @@ export interface ProcessContext {
   readonly client: KeelClient;
   /** How often the process has crashed, or has exited with a status other than 0. */
   readonly restarts: number;
+  /** Hands a function to the test. Each call runs in this process, and rejects if it crashes. After a restart, calls reach the function that the new start has exposed. */
+  readonly expose: <Args extends unknown[], T>(handler: (...args: Args) => T) => (...args: Args) => Promise<Awaited<T>>;
+}
+
+/** What a process has done in all runs of a search. */
+export interface ProcessCoverage {
+  readonly starts: number;
+  /** Its requests to the store, including the renewals of leases. */
+  readonly requests: number;
+  /** Its timers that have fired, and its results of files, crypto and zlib. */
+  readonly waits: number;
+  /** The faults that have struck it, or that have struck the cluster at one of its requests. */
+  readonly faults: number;
 }
 
 /** The first four kinds strike a process, and the others the cluster. */
@@ -35,10 +48,12 @@ export interface Fault {
   readonly process?: string | undefined;
   /** Counts only the requests to this RPC, such as `Range`, `Put` or `Txn`. Each message of a `Watch` counts as a request. */
   readonly method?: string | undefined;
-  /** The number of the request, from 1. Without it or `wait`, the time counts from the start of the process. */
+  /** The number of the request, from 1. Without it, `wait` or `step`, the time counts from the start of the process. */
   readonly call?: number | undefined;
   /** In place of `call`: the number of one of the process's own timers, from 1, in the order in which they fire. It strikes just before. */
   readonly wait?: number | undefined;
+  /** Like `wait`, but counts the results of files, crypto and zlib, and the timers inside the test's calls of the process's client. */
+  readonly step?: number | undefined;
   /** The default is `before-request`. At `before-answer`, the store has applied the request. */
   readonly at?: 'before-request' | 'before-answer' | 'after-answer' | undefined;
   /** Strikes this much later. */

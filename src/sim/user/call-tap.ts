@@ -13,8 +13,8 @@ export interface Message {
 export interface CallListener {
   /** The request is held if this calls `hold`. */
   onRequest(message: Message): void;
-  /** The answer is lost unless `deliver` is called. */
-  onAnswer(message: Message, deliver: () => void): void;
+  /** The answer is lost unless `deliver` is called. Its `body` is null if it is only a status. */
+  onAnswer(message: Message, body: Buffer | null, deliver: () => void): void;
 }
 
 /** Sits between the clients of a process and its network. The clients above it time out and retry as they do in production. */
@@ -69,12 +69,12 @@ export class CallTap {
     conn.onOpen = () => tapped.onOpen?.();
     conn.onClose = (err) => tapped.onClose?.(err);
     conn.onData = (chunk) => {
-      const { frame } = decodeFrame(chunk);
+      const { frame, body } = decodeFrame(chunk);
       const call = open.get(frame.id);
       if (frame.kind === 'end' || call?.request !== null) open.delete(frame.id);
       const deliver = () => tapped.onData?.(chunk);
       if (call === undefined) deliver();
-      else this.#listener.onAnswer(call, deliver);
+      else this.#listener.onAnswer(call, frame.kind === 'message' ? body : null, deliver);
     };
     return tapped;
   }

@@ -2,7 +2,8 @@ import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { optionCheck } from '../../base/util/objects/option-check.js';
 import { Rng } from '../../base/util/rng.js';
-import type { Fault, FaultKind, Schedule, Simulation } from './api.js';
+import { coverageOf, warningsOf } from './activity.js';
+import type { Fault, FaultKind, ProcessCoverage, Schedule, Simulation } from './api.js';
 import { explained, notReplayed } from './failure.js';
 import { withVirtualGlobals } from './globals.js';
 import type { Outcome, RunOptions, Test } from './run.js';
@@ -20,7 +21,7 @@ export interface CheckOptions {
   readonly kinds?: readonly FaultKind[] | undefined;
   /** The virtual time, beside that of its faults, after which a run counts as endless. The default is 300,000. */
   readonly timeLimitMs?: number | undefined;
-  /** Lets a run pass although a process still waits for a real timer or a real response at its end. The default is false. */
+  /** Lets a run pass although a process waits for something real, such as a timer, a response or a worker. The default is false. */
   readonly allowRealWaits?: boolean | undefined;
   /** Runs only this schedule. A failure prints it. */
   readonly replay?: Schedule | undefined;
@@ -33,6 +34,8 @@ export interface CheckResult {
   /** The number of faults that have really struck. */
   readonly faults: number;
   readonly faultsByKind: Readonly<Record<FaultKind, number>>;
+  /** What each process has done, by its name. */
+  readonly processes: Readonly<Record<string, ProcessCoverage>>;
 }
 
 const TIME_LIMIT_MS = 300_000;
@@ -55,13 +58,18 @@ export async function simulate<T>(
   options: Pick<CheckOptions, 'timeLimitMs' | 'allowRealWaits'> = {},
 ): Promise<{ value: T; struck: Fault[] }> {
   checkRunOptions(options);
+  const { value, struck } = await runSchedule(test, schedule, limitsOf(options));
+  return { value, struck: struck.map(({ fault }) => fault) };
+}
+
+async function runSchedule<T>(test: Test<T>, schedule: Schedule, options: RunOptions): Promise<Passed & { value: T }> {
   checkSchedule(schedule);
-  const outcome = await withVirtualGlobals(() => runOnce(test, schedule, { ...limitsOf(options), isRecorded: true }));
+  const outcome = await withVirtualGlobals(() => runOnce(test, schedule, { ...options, isRecorded: true }));
   if ('error' in outcome.result) throw explained(outcome.result.error, schedule, outcome);
   const stray = schedule.faults.find(({ process }) => process !== undefined && !outcome.names.includes(process));
   if (stray !== undefined)
     throw new TypeError(`the schedule names the process "${stray.process}", which the test has not started`);
-  return { value: outcome.result.value, struck: outcome.struck.map(({ fault }) => fault) };
+  return { ...outcome, value: outcome.result.value };
 }
 
 /** Runs a test many times under drawn faults. If a run fails, it rejects with a SimulationError that has the fewest faults. */
@@ -71,17 +79,18 @@ export async function checkUnderFaults(
 ): Promise<CheckResult> {
   checkOptions(options);
   const { runs = 100, seed = randomInt(2 ** 31), replay } = options;
-  const [kinds, limits] = [checkedKinds(options.kinds), limitsOf(options)];
+  const [kinds, limits] = [checkedKinds(options.kinds), { ...limitsOf(options), rejectsCrashLoops: true }];
   mustBeWhole('runs', runs, 1);
   mustBeWhole('seed', seed, 0);
   // In fast-check too, a property fails by returning false.
   const property: Test = async (sim) => {
     if ((await test(sim)) === false) throw new Error('the test has returned false');
   };
-  const struck =
+  const passed =
     replay === undefined
       ? await withVirtualGlobals(() => search(property, { ...limits, runs, seed, kinds }))
-      : (await simulate(property, replay, limits)).struck.map(({ kind }) => kind);
+      : [await runSchedule(property, replay, limits)];
+  const struck = passed.flatMap((run) => run.struck.map(({ fault }) => fault.kind));
   if (struck.length === 0 && replay?.faults.length !== 0) {
     const advice =
       replay === undefined
@@ -91,7 +100,10 @@ export async function checkUnderFaults(
   }
   const counts = FAULT_KINDS.map((kind) => [kind, struck.filter((one) => one === kind).length]);
   const tried = replay === undefined ? { seed, runs } : { seed: replay.seed ?? 0, runs: 1 };
-  return { ...tried, faults: struck.length, faultsByKind: Object.fromEntries(counts) };
+  const processes = coverageOf(passed.map(({ activities }) => activities));
+  if (replay === undefined)
+    for (const warning of warningsOf(passed[0]!.activities, processes)) console.warn(`keel/sim: ${warning}`);
+  return { ...tried, faults: struck.length, faultsByKind: Object.fromEntries(counts), processes };
 }
 
 function limitsOf({ timeLimitMs = TIME_LIMIT_MS, allowRealWaits = false }: CheckOptions): RunOptions {
@@ -113,16 +125,21 @@ interface Finding {
   readonly outcome: Outcome;
 }
 
-/** @returns the kind of each fault that has struck */
-async function search(test: Test, options: Search): Promise<FaultKind[]> {
+type Passed = Pick<Outcome, 'struck' | 'activities'>;
+
+/** Returns all runs, of which the first has no faults. */
+async function search(test: Test, options: Search): Promise<Passed[]> {
   const { runs, seed, kinds } = options;
   const calm: Schedule = { seed, faults: [] };
   const first = await runOnce(test, calm, options);
-  if ('error' in first.result)
-    throw await confirmed(test, { schedule: calm, error: first.result.error, outcome: first }, options);
+  if ('error' in first.result) {
+    // Only the first run fills the caches of modules, so the replay is compared with a second run.
+    const outcome = first.hasFailedByRealWait ? first : await runOnce(test, calm, options);
+    throw await confirmed(test, { schedule: calm, error: first.result.error, outcome }, options);
+  }
   if (first.targets.length === 0) return [];
 
-  const struck: FaultKind[] = [];
+  const passed: Passed[] = [first];
   // Later runs add the calls and waits that the program makes only after a fault.
   const targets: Target[] = [...first.targets];
   const waits = [...first.waits];
@@ -138,7 +155,7 @@ async function search(test: Test, options: Search): Promise<FaultKind[]> {
       if ('error' in (await runOnce(test, calm, options)).result) throw notReplayed(error, schedule, outcome);
       throw await confirmed(test, await shrink(test, { schedule, error, outcome }, options), options);
     }
-    struck.push(...outcome.struck.map(({ fault }) => fault.kind));
+    passed.push({ struck: outcome.struck, activities: outcome.activities });
     const isKnown = ({ process, method }: Target) =>
       targets.some((one) => one.process === process && one.method === method);
     targets.push(
@@ -150,7 +167,7 @@ async function search(test: Test, options: Search): Promise<FaultKind[]> {
       first.names.includes(process!) && !waits.some((known) => known.group === group);
     waits.push(...outcome.waits.filter(isNew));
   }
-  return struck;
+  return passed;
 }
 
 /** Tries each fault alone, and then removes faults one by one, until the failure needs all that are left. */
@@ -176,15 +193,17 @@ async function shrink(test: Test, finding: Finding, options: RunOptions): Promis
  * @returns the fault with this index at each earlier point, together with the compaction that follows it
  */
 function earlierAlone(faults: readonly Fault[], index: number): Fault[][] {
-  const { call, wait } = faults[index]!;
+  const { call, wait, step } = faults[index]!;
   const next = faults[index + 1];
   const group = faults.slice(
     index,
     index + (next?.kind === 'compact' && call !== undefined && next.call === call ? 2 : 1),
   );
   if (group.length === faults.length) return [];
-  const length = Math.min(call ?? wait ?? 0, EARLIER_POINTS_MAX);
-  return Array.from({ length }, (_, i) => group.map((fault) => ({ ...fault, [call ? 'call' : 'wait']: i + 1 })));
+  const length = Math.min(call ?? wait ?? step ?? 0, EARLIER_POINTS_MAX);
+  return Array.from({ length }, (_, i) =>
+    group.map((fault) => ({ ...fault, [call ? 'call' : wait ? 'wait' : 'step']: i + 1 })),
+  );
 }
 
 /** Replays a failure with the recorder, and explains it if the replay is the same run. */

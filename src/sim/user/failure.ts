@@ -32,8 +32,8 @@ export function notReplayed(cause: unknown, schedule: Schedule, { struck, warnin
     `A run has failed, but the failure does not replay: ${textOf(cause)}`,
     ...warnings,
     '',
-    'The same schedule gave two different runs. The likely causes are real I/O, such as files, sockets, import() or a client that was made before the run, and state ' +
-      "from outside the run, such as a variable that an earlier run has changed. Make all state inside the test's function.",
+    'The same schedule gave two different runs. The likely causes are real I/O, such as sockets or a client that was made before the run, and state ' +
+      "from outside the run, such as a variable or a file that an earlier run has changed. Make all state inside the test's function.",
     struck.length === 0 ? 'No fault has struck.' : 'These faults have struck:',
     ...struck.map(({ startMs, text }) => `${seconds(startMs).padStart(11)}  ${text}`),
     `The run had the option ${replayOption(schedule)}`,

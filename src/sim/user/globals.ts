@@ -1,24 +1,19 @@
-/** Gives the code of a run virtual time and seeded random numbers. Each replaced function asks whose call it is. */
+/** Gives the code of a run virtual time and seeded random numbers. */
 import crypto from 'node:crypto';
-import { ClientRequest } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
-import { Socket } from 'node:net';
 import nodeTimers from 'node:timers';
 import promisedTimers from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
-import { noteHttpRequest, noteSocketWrite, watchedFetch, watchRealIo } from './real-io.js';
+import type { Virtual } from './divert.js';
+import { divert, replace, restores } from './divert.js';
+import { watchClients } from './handlers.js';
+import { watchRealIo } from './real-io.js';
+import { watchRealRequests } from './real-requests.js';
+import { divertRealWork } from './real-work.js';
 import type { SimProcess } from './sim-process.js';
-import { currentProcess, exitCodeHook } from './sim-process.js';
+import { exitCodeHook } from './sim-process.js';
 import { fill, fractionOf, intOf, uuidOf } from './virtual-random.js';
 import { delayOf, IMMEDIATE_MS, ticks, timeoutSignal, VirtualTimer, wait } from './virtual-timers.js';
-
-/** The virtual form of a function. `real` calls the replaced one with the same arguments. */
-type Virtual = (
-  caller: SimProcess,
-  args: [never, never, never, ...unknown[]],
-  real: () => unknown,
-  self: never,
-) => unknown;
 
 const clear: Virtual = ({ waits }, [timer], real) => void (VirtualTimer.of(waits, timer)?.close() ?? real());
 
@@ -84,19 +79,6 @@ const PROCESS: Record<string, Virtual> = {
   exit: (caller, [status]) => caller.exit(status),
 };
 
-const REAL_REQUESTS: [object, Record<string, Virtual>][] = [
-  [globalThis, { fetch: (_caller, _args, real) => watchedFetch(real) }],
-  [ClientRequest.prototype, { end: noting(noteHttpRequest) }],
-  [Socket.prototype, { write: noting(noteSocketWrite) }],
-];
-
-function noting(note: (self: never) => void): Virtual {
-  return (_caller, _args, real, self) => {
-    note(self);
-    return real();
-  };
-}
-
 /** Before Node 24, an error in a microtask has lost its process when it reaches `emit`. */
 const microtask: Virtual = (caller, [callback]: unknown[], real) => {
   if (typeof callback !== 'function') return real();
@@ -117,7 +99,6 @@ const emit: Virtual = (caller, [event, error], real) => {
 };
 
 let users = 0;
-const restores: (() => void)[] = [];
 
 /** Replaces the globals while `work` runs. Several calls may overlap, and the last one that ends restores them. */
 export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> {
@@ -134,8 +115,11 @@ export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> 
 
 function install(): void {
   exitCodeHook.enable();
-  restores.push(watchRealIo(), () => exitCodeHook.disable());
-  for (const [owner, virtuals] of REAL_REQUESTS) divert(owner, virtuals);
+  restores.push(() => exitCodeHook.disable());
+  watchRealIo();
+  watchRealRequests();
+  watchClients();
+  divertRealWork();
   divert(globalThis, { ...TIMERS, queueMicrotask: microtask });
   divert(nodeTimers, TIMERS);
   divert(promisedTimers, PROMISED_TIMERS);
@@ -175,34 +159,5 @@ function divertTemporal(): void {
     plainDateTimeISO: (caller, args) => zoned(caller, args).toPlainDateTime(),
     plainDateISO: (caller, args) => zoned(caller, args).toPlainDate(),
     plainTimeISO: (caller, args) => zoned(caller, args).toPlainTime(),
-  });
-}
-
-function divert(owner: object, virtuals: Record<string, Virtual>): void {
-  for (const [name, virtual] of Object.entries(virtuals)) {
-    if (!(name in owner)) continue;
-    const apply = (real: () => unknown, self: unknown, args: Parameters<Virtual>[1]): unknown => {
-      const caller = currentProcess();
-      const callReal = () => Reflect.apply(real, self, args);
-      return caller === undefined ? callReal() : virtual(caller, args, callReal, self as never);
-    };
-    // A proxy keeps the function's properties, such as the one that util.promisify reads.
-    replace(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
-  }
-}
-
-function replace(owner: object, name: string, value: unknown): void {
-  const before = Object.getOwnPropertyDescriptor(owner, name);
-  Object.defineProperty(owner, name, {
-    value,
-    writable: true,
-    configurable: true,
-    enumerable: before?.enumerable ?? false,
-  });
-  restores.push(() => {
-    // Fake timers that were installed on top will put our function back, which passes all calls from outside a run on.
-    if (Reflect.get(owner, name) !== value) return;
-    if (before === undefined) Reflect.deleteProperty(owner, name);
-    else Object.defineProperty(owner, name, before);
   });
 }

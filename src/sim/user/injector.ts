@@ -8,9 +8,10 @@ import type { Fault, FaultKind } from './api.js';
 import type { Message } from './call-tap.js';
 import { CallTap } from './call-tap.js';
 import { EFFECTS } from './effects.js';
-import type { Target, Waits } from './schedules.js';
+import type { Counter, Target, Waits } from './schedules.js';
 import type { SimProcess } from './sim-process.js';
-import { RESTART_MS, wireKey } from './sim-process.js';
+import { RESTART_MS, visitor, wireKey } from './sim-process.js';
+import { isInUserCode } from './user-line.js';
 
 /** By default a fault outlasts the client's timeout of 10 s, and by this margin each lease of up to two minutes. */
 const LONG_MS = { min: 11_000, margin: 3000, ttlMax: 120_000 };
@@ -34,7 +35,7 @@ export interface Struck {
   readonly request: string | null;
 }
 
-/** A timer of the program that is about to fire. */
+/** A timer of the program that is about to fire, or with a delay of 0 the result of real work. */
 interface Wait {
   readonly delayMs: number;
   readonly line: string | undefined;
@@ -96,14 +97,16 @@ export class Injector {
       onRequest: (message) => {
         if (!life.alive) return tap.hold();
         if (isProbe(message)) return;
+        victim.activity.requests++;
         this.#noteLease(name, message);
         const faults = this.#due(name, 'before-request', message);
         const crash = this.#lateCrashes.get(victim);
         if (crash !== undefined && mayCrash(victim, message)) faults.push(crash);
         strikeAtRest(faults, message);
       },
-      onAnswer: (message, deliver) => {
+      onAnswer: (message, body, deliver) => {
         if (isProbe(message)) return life.runFirst(deliver);
+        if (message.request && body) victim.activity.noteResponse(message.path, message.request, body);
         this.#countAnswer(name, methodOf(message.path));
         const faults = this.#due(name, 'before-answer', message);
         for (const fault of faults) this.#strike(fault, victim, message);
@@ -115,20 +118,26 @@ export class Injector {
       },
     });
     victim.net = tap.net;
-    victim.waits = this.#waitsOf(victim);
+    victim.waits = this.#waitsOf(victim, () => (visitor.getStore() === undefined ? 'wait' : 'step'));
+    victim.steps = this.#waitsOf(victim, () => 'step');
     for (const fault of this.#waiting.keys()) {
-      if ((fault.call ?? fault.wait) === undefined && (fault.process ?? name) === name) this.#strikeLater(fault, name);
+      if ((fault.call ?? fault.wait ?? fault.step) === undefined && (fault.process ?? name) === name)
+        this.#strikeLater(fault, name);
     }
   }
 
   /** A fault at a wait schedules no event unless it strikes, so the schedules of earlier releases give the same runs. */
-  #waitsOf(victim: SimProcess): Timers {
+  #waitsOf(victim: SimProcess, counterNow: () => Counter): Timers {
     const { name, life, timers } = victim;
     const set: Timers['set'] = (delayMs, fire) => {
+      const counter = counterNow();
+      victim.noteProgress(isInUserCode);
       const line = this.#stage.recorder === null ? undefined : victim.lineOf(fire);
       return timers.set(delayMs, () => {
-        this.#countWait(name, delayMs);
-        for (const fault of this.#count(name, ({ wait }) => wait)) this.#strike(fault, victim, { delayMs, line });
+        victim.activity.waits++;
+        this.#countWait(name, counter, delayMs);
+        for (const fault of this.#count(name, (fault) => fault[counter]))
+          this.#strike(fault, victim, { delayMs, line });
         life.runFirst(fire);
       });
     };
@@ -183,6 +192,7 @@ export class Injector {
       const duration = lastsMs > 0 ? ` for ${lastsMs / 1000} s` : '';
       const text = effect + duration + placeText(victim, kind === 'compact' ? null : point, at);
       this.struck.push({ fault, process: name, text, startMs: stage.now(), endMs: stage.now() + lastsMs, request });
+      victim.activity.faults++;
       stage.recorder?.fault(text, lastsMs);
     };
     const strike = { stage, victim, member, forMs, operator: this.#operator, struck };
@@ -203,21 +213,22 @@ export class Injector {
   }
 
   /** Groups the waits by the magnitude of their delay, so that a few queries are not lost among a program's polls. */
-  #countWait(process: string, delayMs: number): void {
+  #countWait(process: string, counter: Counter, delayMs: number): void {
     if (this.#stage.isHealed) return;
-    const number = (this.#waitCounts.get(process) ?? 0) + 1;
-    this.#waitCounts.set(process, number);
-    const group = `${Math.round(Math.log10(delayMs))} ${process}`;
-    if (!this.#waits.has(group)) this.#waits.set(group, { group, process, numbers: [] });
+    const key = `${counter} ${process}`;
+    const number = (this.#waitCounts.get(key) ?? 0) + 1;
+    this.#waitCounts.set(key, number);
+    const group = `${Math.round(Math.log10(delayMs))} ${key}`;
+    if (!this.#waits.has(group)) this.#waits.set(group, { group, process, counter, numbers: [] });
     this.#waits.get(group)!.numbers.push(number);
   }
 }
 
-/** After its function has returned, a process crashes only while its own code makes requests. So finished work never starts again. */
-function mayCrash({ hasReturned, lateRequests }: SimProcess, point: Message | Wait | null): boolean {
+/** After its function has returned, a process crashes only while its own code makes requests or serves a call. So finished work never starts again. */
+function mayCrash({ hasReturned, lateRequests, calls }: SimProcess, point: Message | Wait | null): boolean {
   if (!hasReturned) return true;
   if (point === null) return false;
-  return 'path' in point ? lateRequests.has(wireKey(point.path, point.request)) : lateRequests.size > 0;
+  return 'path' in point ? lateRequests.has(wireKey(point.path, point.request)) : lateRequests.size + calls.size > 0;
 }
 
 /** Says where a fault has struck. A renewal or a time has no line of its own, so it gets the last one that the process has passed. */
@@ -225,7 +236,8 @@ function placeText(victim: SimProcess, point: Message | Wait | null, at: Fault['
   const { name, lastLine, linesOnWire } = victim;
   const lineText = (line?: string): string => (line ? ` at ${line}` : lastLine ? ` after ${lastLine}` : '');
   if (point === null) return lastLine ? ` (${name} was last at ${lastLine})` : '';
-  if (!('path' in point)) return ` (in a wait of ${name} for ${point.delayMs} ms${lineText(point.line)})`;
+  if (!('path' in point))
+    return ` (in a wait of ${name} for ${point.delayMs === 0 ? 'a file, crypto or zlib' : `${point.delayMs} ms`}${lineText(point.line)})`;
   const line = linesOnWire.get(wireKey(point.path, point.request));
   return ` (in a ${methodOf(point.path)} of ${name}${lineText(line)}, ${MOMENTS[at]})`;
 }

@@ -1,118 +1,120 @@
-/** Finds the real I/O of simulated code, and what of it a process waits for. Virtual time waits for none of it. */
-import { createHook } from 'node:async_hooks';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import type { ClientRequest } from 'node:http';
-import type { Socket } from 'node:net';
+/** Notes the real timers, child processes, workers and native calls of simulated code. Virtual time waits for none of them. */
+import asyncHooks, { AsyncResource, createHook, executionAsyncResource } from 'node:async_hooks';
+import { ChildProcess } from 'node:child_process';
+import type { EventEmitter } from 'node:events';
+import { MessagePort, Worker } from 'node:worker_threads';
+import type { Virtual } from './divert.js';
+import { beforeEvents, divert, noting, restores } from './divert.js';
+import type { RealWait } from './real-waits.js';
+import { adoptLocalLookUp, adoptResource } from './real-work.js';
 import type { SimProcess } from './sim-process.js';
 import { currentProcess } from './sim-process.js';
-import { isKeel, stackLines, userLine } from './user-line.js';
+import { isCalledByNode, isInNewPromise, userLine } from './user-line.js';
 
-/** The types of Node's async resources for files, sockets, look-ups, child processes and threads. */
-const REAL = /^(FSREQ|TCP|UDP|PIPECONNECT|GETADDRINFO|HTTP|PROCESS|WORKER)/;
-const TIMER_FRAME = /^node:(internal\/)?(timers|async_hooks|util)/;
-
-const WAYS_OUT = {
-  timer:
-    'Its function was copied before the search, so look it up at each call, as in new Promise((resolve) => setTimeout(resolve, ms))',
-  response: 'Replace that server with an object in memory',
-};
+/** The types of Node's async resources for sockets, look-ups, child processes and threads. */
+const REAL = /^(TCPCONNECT|TCPSERVER|UDP|PIPECONNECT|GETADDRINFO|PROCESS|WORKER)/;
+const DIAL = /^(TCPCONNECT|PIPECONNECT|GETADDRINFO)/;
+const LOOK_UP = /^(GETADDRINFO|GETNAMEINFO|QUERYWRAP)/;
+/** A resource of any other type is an AsyncResource, or belongs to a native addon. */
+const NODE_TYPES = new Set([...Object.keys(Reflect.get(asyncHooks, 'asyncWrapProviders')), 'Immediate', 'TickObject']);
+/** The events with which a child process, its output or a worker reports a result. */
+const RESULTS = ['exit', 'close', 'message', 'data', 'readable', 'end'];
 
 /** No public property of a timer tells its delay, whether it is over, or whether it was cleared. */
 type RealTimer = NodeJS.Timeout & { _idleTimeout: number; _destroyed: boolean; _onTimeout: unknown };
 
-/** Says what the process still waits for in real time, if anything. Without faults, a wait that it has given up counts too. */
-export function realWaitOf({ name, life, realWaits }: SimProcess, hasFaults: boolean): string | undefined {
-  const wait = realWaits.find((candidate) => candidate.isPending() || (!hasFaults && candidate.wasGivenUp?.()));
-  if (wait === undefined || !life.alive) return undefined;
-  return (
-    `${name} ${wait.isPending() ? 'still waits' : 'has waited in vain'} for a real ${wait.kind}, which it started at ${wait.line ?? 'an unknown line'}. ` +
-    `Virtual time does not wait for that, so the code after it was not tested. ${WAYS_OUT[wait.kind]}. ` +
-    'If the wait is harmless, set the option allowRealWaits'
-  );
-}
+/** Maps a resource to the function that runs before its callback. */
+const wakers = new WeakMap<object, () => void>();
+
+let lastPromise: object | undefined;
 
 const hook = createHook({
   init(_id, type, _trigger, resource) {
-    if (type === 'PROMISE') return;
-    if (type === 'Timeout') noteTimer(resource as RealTimer);
-    else if (REAL.test(type)) currentProcess()?.realIo.add(type);
+    if (type === 'PROMISE') lastPromise = resource;
+    if (type === 'PROMISE' || resource instanceof AsyncResource) return;
+    adoptResource(type, resource);
+    const caller = currentProcess();
+    if (caller === undefined) return;
+    if (REAL.test(type)) caller.realIo.add(type);
+    if (DIAL.test(type)) caller.dials++;
+    if (type === 'Timeout') noteTimer(caller, resource as RealTimer);
+    else if (type === 'GETADDRINFOREQWRAP' && Reflect.get(resource, 'hostname') === 'localhost')
+      adoptLocalLookUp(caller, resource);
+    else if ((LOOK_UP.test(type) || !NODE_TYPES.has(type)) && !isCalledByNode())
+      wakers.set(resource, noteCallback(caller, 'native call'));
   },
+  before: () => wakers.get(executionAsyncResource())?.(),
 });
 
-/** Each process notes its real I/O from now on. The hook slows every promise. @returns the function that removes it */
-export function watchRealIo(): () => void {
+/** Each process notes its real I/O from now on. The hook slows every promise. */
+export function watchRealIo(): void {
   hook.enable();
-  subscribe('undici:request:create', noteFetch);
-  return () => {
-    hook.disable();
-    unsubscribe('undici:request:create', noteFetch);
-  };
-}
-
-function noteTimer(timer: RealTimer): void {
-  const caller = currentProcess();
-  if (caller === undefined) return;
-  const lines = stackLines();
-  // Node sets timers of its own, for example while it connects a socket.
-  if (lines.find((line) => !isKeel(line) && !TIMER_FRAME.test(line))?.startsWith('node:')) return;
-  const isPending = () => timer.hasRef() && !timer._destroyed;
-  let wasOverdue = false;
-  caller.timers.set(timer._idleTimeout, () => (wasOverdue = isPending()));
-  caller.realWaits.push({
-    kind: 'timer',
-    line: userLine(lines),
-    isPending,
-    wasGivenUp: () => wasOverdue && !timer._onTimeout,
+  restores.push(() => hook.disable());
+  divert(Worker.prototype, { ...listening('worker'), postMessage: noting(notePost) });
+  divert(ChildProcess.prototype, { ...listening('child process'), spawn: noting(noteChild) });
+  // A pool of workers keeps the event loop alive through a port while that port has a task.
+  divert(MessagePort.prototype, {
+    ref: noting((caller, port: MessagePort) => {
+      if (!isCalledByNode()) port.once('message', noteCallback(caller, 'worker'));
+    }),
   });
 }
 
-function noteResponse(isPending: () => boolean, wasGivenUp = () => false): void {
-  currentProcess()?.realWaits.push({ kind: 'response', line: userLine(), isPending, wasGivenUp });
+function noteTimer(caller: SimProcess, timer: RealTimer): void {
+  // Node sets timers of its own, for example while it connects a socket.
+  if (isCalledByNode()) return;
+  const isTest = caller.supervisor === null;
+  if (isTest && !isInNewPromise()) return;
+  const isRunning = () => timer.hasRef() && !timer._destroyed;
+  let wasOverdue = false;
+  caller.timers.set(timer._idleTimeout, () => (wasOverdue = isRunning()));
+  const wait = caller.noteRealWait({
+    kind: 'timer',
+    line: userLine(),
+    // A timer of the test may be a watchdog, which only a fault makes overdue.
+    isPending: (hasFaults) => isRunning() && (!isTest || (wasOverdue && !hasFaults)),
+    wasGivenUp: () => !isTest && wasOverdue && !timer._onTimeout,
+  });
+  wakers.set(timer, () => timer.hasRef() && caller.wake(wait));
 }
 
-let isInGlobalFetch = false;
-
-/** Covers a `fetch` that a module has copied, and the package undici. */
-function noteFetch(message: unknown): void {
-  const { request } = message as { request: { completed: boolean; aborted: boolean } };
-  if (!isInGlobalFetch) noteResponse(() => !request.completed && !request.aborted);
+/** A callback that is set inside `new Promise` counts as awaited. Returns the function to call just before the callback. */
+function noteCallback(caller: SimProcess, kind: RealWait['kind']): () => void {
+  const isAwaited = isInNewPromise();
+  const wait: RealWait = { kind, line: userLine(), isUndecided: true, isPending: () => isAwaited && wait.isUndecided! };
+  caller.noteRealWait(wait);
+  return () => {
+    wait.isUndecided = false;
+    caller.wake(wait);
+  };
 }
 
-/** A `fetch` whose result nobody takes, as for metrics, is no wait. A subclass of Promise sees each `await` as a call of `then`. */
-export function watchedFetch(realFetch: () => unknown): Promise<unknown> {
-  let isAwaited = false;
-  let isSettled = false;
-  let isAborted = false;
-  class WatchedPromise<T> extends Promise<T> {
-    // biome-ignore lint/suspicious/noThenProperty: this is a promise.
-    override then<A, B>(...handlers: Parameters<Promise<T>['then']>): Promise<A | B> {
-      isAwaited ||= typeof handlers[0] === 'function';
-      return super.then(...handlers) as Promise<A | B>;
-    }
-  }
-  noteResponse(
-    () => isAwaited && !isSettled,
-    () => isAwaited && isAborted,
-  );
-  isInGlobalFetch = true;
-  try {
-    const response = Promise.resolve(realFetch());
-    response.catch((error) => (isAborted = /^(Abort|Timeout)Error$/.test(error?.name)));
-    return WatchedPromise.resolve(response.finally(() => (isSettled = true)));
-  } finally {
-    isInGlobalFetch = false;
-  }
+function noteListener(caller: SimProcess, kind: RealWait['kind'], source: EventEmitter, event: string): void {
+  if (!RESULTS.includes(event)) return;
+  const wake = noteCallback(caller, kind);
+  const onEvent = (): void => {
+    wake();
+    if (caller.life.alive) beforeEvents(source, [event], onEvent);
+  };
+  beforeEvents(source, [event], onEvent);
+  beforeEvents(source, ['error', kind === 'worker' ? 'exit' : 'close'], wake);
 }
 
-export function noteHttpRequest(request: ClientRequest): void {
-  noteResponse(
-    () => !request.destroyed && request.listenerCount('response') > 0 && !Reflect.get(request, 'res')?.complete,
-  );
+function listening(kind: RealWait['kind']): Record<string, Virtual> {
+  const on = noting((caller, source, [event]) => noteListener(caller, kind, source, event));
+  return { on, addListener: on };
 }
 
-/** The client of a database writes a query, and listens for data. The socket of an HTTP request has its own rule above. */
-export function noteSocketWrite(socket: Socket): void {
-  if (socket.listenerCount('data') === 0 || '_httpMessage' in socket) return;
-  const { bytesRead } = socket;
-  noteResponse(() => !socket.destroyed && socket.bytesRead === bytesRead);
+/** A worker that was started before the run already has its listener. */
+function notePost(caller: SimProcess, worker: Worker): void {
+  if (worker.listenerCount('message') > 0) noteListener(caller, 'worker', worker, 'message');
+}
+
+function noteChild(caller: SimProcess, child: ChildProcess): void {
+  // A promisified `exec` makes its promise just before the child, without an executor, and then names the child in it.
+  const promise = lastPromise as { child?: ChildProcess } | undefined;
+  const isPending = () => promise?.child === child && child.exitCode === null && child.signalCode === null;
+  caller.noteRealWait({ kind: 'child process', line: userLine(), isPending });
+  const { stdout } = child;
+  stdout?.on('newListener', (event) => noteListener(caller, 'child process', stdout, event));
 }

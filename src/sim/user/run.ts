@@ -1,18 +1,25 @@
 import { KeelClient } from '../../client/index.js';
 import type { Recording } from '../report/report.js';
 import { ClientStage } from '../stage/client-stage.js';
+import type { Activities } from './activity.js';
+import { Activity, crashLoopsIn } from './activity.js';
 import type { ProcessContext, Schedule, Simulation } from './api.js';
+import type { Exposed } from './handlers.js';
+import { exposeIn } from './handlers.js';
 import type { Struck } from './injector.js';
 import { Injector } from './injector.js';
-import { realWaitOf } from './real-io.js';
+import { realWaitOf, untilDecided } from './real-waits.js';
 import type { Target, Waits } from './schedules.js';
 import { currentProcess, SimProcess } from './sim-process.js';
+import { WorkQueue } from './work-queue.js';
 
 export type Test<T = unknown> = (sim: Simulation) => T | Promise<T>;
 
 export interface RunOptions {
   readonly timeLimitMs: number;
   readonly allowRealWaits: boolean;
+  /** Whether a run without faults fails if all its processes are in a crash loop. */
+  readonly rejectsCrashLoops?: boolean;
   readonly isRecorded?: boolean;
 }
 
@@ -26,6 +33,7 @@ export interface Outcome<T = unknown> {
   readonly traceHash: number;
   /** The names of all processes that were started. */
   readonly names: readonly string[];
+  readonly activities: Activities;
   /** The real I/O and the real waits that may have caused a failure, in sentences. */
   readonly warnings: readonly string[];
   /** Whether the run has failed only because a process waits in real time. */
@@ -51,20 +59,23 @@ export async function runOnce<T>(test: Test<T>, schedule: Schedule, options: Run
 class Run {
   readonly #stage: ClientStage;
   readonly #injector: Injector;
-  readonly #timeLimitMs: number;
-  readonly #allowRealWaits: boolean;
+  readonly #work: WorkQueue;
+  readonly #options: RunOptions;
+  readonly #isCalm: boolean;
+  readonly #activities = new Map<string, Activity>();
   readonly #processes: SimProcess[] = [];
   /** The names of the processes whose function has not ended. */
   readonly #unfinished = new Set<string>();
   #turns = 0;
   #turnsMs = 0;
 
-  constructor({ seed = 0, faults }: Schedule, { timeLimitMs, allowRealWaits, isRecorded = false }: RunOptions) {
+  constructor({ seed = 0, faults }: Schedule, options: RunOptions) {
     // Node runs timers that are due at the same time in the order in which they were set.
-    this.#stage = new ClientStage({ seed, config: CONFIG, surpriseOrder: false }, isRecorded);
+    this.#stage = new ClientStage({ seed, config: CONFIG, surpriseOrder: false }, options.isRecorded ?? false);
+    this.#work = new WorkQueue(this.#stage);
     this.#injector = new Injector(this.#stage, faults, this.#clientOf(this.#newProcess('operator')));
-    this.#timeLimitMs = timeLimitMs;
-    this.#allowRealWaits = allowRealWaits;
+    this.#options = options;
+    this.#isCalm = faults.length === 0;
   }
 
   async perform<T>(test: Test<T>): Promise<Outcome<T>> {
@@ -81,19 +92,29 @@ class Run {
       return own.start(() => test(sim));
     });
     let result = await stage
-      .drive(ended, () => this.#checkLimits())
+      .drive(ended, () => this.#checkLimits(), this.#work)
       .then(
         (value) => ({ value }),
         (error) => ({ error }),
       );
     const warnings = this.#realIoWarnings();
+    const { allowRealWaits, rejectsCrashLoops } = this.#options;
+    if (this.#isCalm && !allowRealWaits) await untilDecided(this.#processes);
     const realWait = this.#processes
-      .map((process) => process.supervisor && realWaitOf(process, this.#injector.struck.length > 0))
+      .map((process) => realWaitOf(process, this.#injector.struck.length > 0))
       .find(Boolean);
-    const hasFailedByRealWait = Boolean(realWait) && 'value' in result && !this.#allowRealWaits;
+    const hasFailedByRealWait = Boolean(realWait) && 'value' in result && !allowRealWaits;
     if (realWait && 'error' in result) warnings.push(realWait);
     else if (realWait && hasFailedByRealWait) result = { error: new Error(realWait) };
-    for (const { life } of this.#processes) life.end();
+    const loops = this.#isCalm ? crashLoopsIn(this.#activities) : [];
+    if ('error' in result) warnings.push(...loops);
+    else if (rejectsCrashLoops && loops.length > 0 && loops.length === this.#activities.size)
+      result = {
+        error: new Error(
+          `every process is in a crash loop, so nothing was tested: ${loops[0]}. Log the error that leads there`,
+        ),
+      };
+    await this.#end();
     const { struck, targets, waits } = this.#injector;
     const { traceHash } = stage.cluster.engine;
     return {
@@ -104,10 +125,18 @@ class Run {
       durationMs: stage.now() - beganMs,
       traceHash,
       names: this.#processes.map(({ name }) => name),
+      activities: this.#activities,
       warnings,
       hasFailedByRealWait,
       recording: stage.recorder?.recording(),
     };
+  }
+
+  async #end(): Promise<void> {
+    const survivors = this.#processes.filter(({ life }) => life.alive);
+    for (const { life } of survivors) life.end();
+    await this.#work.close(survivors);
+    for (const process of this.#processes) if (!survivors.includes(process)) process.closeFiles();
   }
 
   #realIoWarnings(): string[] {
@@ -121,7 +150,7 @@ class Run {
   }
 
   #newProcess(name: string): SimProcess {
-    const process = new SimProcess(this.#stage, name, `host${this.#processes.length}`);
+    const process = new SimProcess(this.#stage, this.#work, name, `host${this.#processes.length}`);
     this.#processes.push(process);
     return process;
   }
@@ -136,13 +165,20 @@ class Run {
     if (this.#unfinished.has(name))
       throw new TypeError(`the process ${name} is running already; give each its own name`);
     this.#unfinished.add(name);
+    const activity = this.#activities.get(name) ?? new Activity();
+    this.#activities.set(name, activity);
+    const exposed: Exposed = [];
     let isFinished = false;
     return new Promise((resolve) => {
       const start = (restarts: number): void => {
         const process = this.#newProcess(name);
+        process.activity = activity;
+        activity.starts++;
         this.#injector.attach(process);
         const finish = (value: T): void => {
           if (!process.life.alive) return;
+          process.noteProgress();
+          activity.exitCode = process.exitCode;
           process.hasReturned = true;
           // A service that has started again returns a second time, when its name may belong to another process.
           if (!isFinished) this.#unfinished.delete(name);
@@ -151,7 +187,7 @@ class Run {
         };
         process.supervisor = { restart: () => start(restarts + 1), finish: () => finish(undefined as T) };
         process
-          .start(() => main({ client: this.#clientOf(process), restarts }))
+          .start(() => main({ client: this.#clientOf(process), restarts, expose: exposeIn(process, exposed) }))
           .then(finish, (error) => process.fail(error));
       };
       start(0);
@@ -172,20 +208,22 @@ class Run {
   #checkLimits(): void {
     const faultsMs = this.#injector.struck.reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
     const nowMs = this.#stage.now();
+    // The result of real work takes no time.
+    if (this.#work.endTurn()) return;
     this.#turns++;
     this.#turnsMs += this.#injector.struck.some(({ endMs }) => endMs > nowMs && !this.#stage.isHealed)
       ? TURN_MS.duringFault
       : TURN_MS.usual;
-    if (Math.max(nowMs, this.#turnsMs) < this.#timeLimitMs + faultsMs) return;
+    if (Math.max(nowMs, this.#turnsMs) < this.#options.timeLimitMs + faultsMs) return;
     const names = [...this.#unfinished].join(', ');
     const caller = this.#processes.find(({ life, callee }) => life.alive && callee?.life.alive === false);
     const died =
       caller &&
-      `A call from ${caller.name} into ${caller.callee!.name} may have died with that process, so give such a call a timeout. `;
+      `A call from ${caller.name} into ${caller.callee!.name} may have died with that process, so hand its function out with expose. `;
     throw new Error(
       `the run has not ended after ${Math.round(nowMs / 1000)} virtual seconds and ${this.#turns} turns of the event loop. ` +
         `${names === '' ? 'No process is running, but the test itself still waits' : `These processes still wait: ${names}`}. ${died ?? ''}` +
-        'Virtual time does not wait for real I/O, for fake timers, or for a client that was made before the run. If the run only needs longer, raise timeLimitMs',
+        'Virtual time does not wait for sockets, for fake timers, or for a client that was made before the run. If the run only needs longer, raise timeLimitMs',
     );
   }
 }

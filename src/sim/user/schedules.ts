@@ -45,9 +45,12 @@ export interface Target extends Pick<Fault, 'process' | 'method'> {
   readonly calls: number;
 }
 
+export type Counter = 'wait' | 'step';
+
 /** Waits of a similar length that a program is known to make. */
 export interface Waits extends Pick<Fault, 'process'> {
   readonly group: string;
+  readonly counter: Counter;
   readonly numbers: number[];
 }
 
@@ -61,7 +64,7 @@ export function schedules(
   const { kinds, calls = 30 } = options;
   mustBeWhole('calls', calls, 1);
   const numbers = Array.from({ length: Math.min(calls, 10_000) }, (_, i) => i + 1);
-  return schedulesFor(checkedKinds(kinds), [{ calls }], [{ group: '', numbers }], 5000);
+  return schedulesFor(checkedKinds(kinds), [{ calls }], [{ group: '', counter: 'wait', numbers }], 5000);
 }
 
 /** @param durationMs the time in which the faults strike that aim at no call */
@@ -110,11 +113,18 @@ export function schedulesFor(
     .tuple(
       fc.noShrink(fc.nat(999_999)),
       fc.array(fc.noShrink(fc.noBias(faults)), { minLength: 1, maxLength: FAULTS_MAX }),
-      faultsAtWaits(kinds, waits),
+      faultsAtWaits(
+        kinds,
+        waits.filter(({ counter }) => counter === 'wait'),
+      ),
+      faultsAtWaits(
+        kinds,
+        waits.filter(({ counter }) => counter === 'step'),
+      ),
     )
-    .map(([seed, groups, atWaits]) => ({
+    .map(([seed, groups, atWaits, atSteps]) => ({
       seed,
-      faults: withLongPauses([...groups.flat(), ...atWaits], seed, hasLeases),
+      faults: withLongPauses([...groups.flat(), ...atWaits, ...atSteps], seed, hasLeases),
     }));
 }
 
@@ -125,8 +135,8 @@ function faultsAtWaits(kinds: readonly FaultKind[], waits: readonly Waits[]): fc
   const kind = fc.oneof(...allowed.map(({ kind, weight }) => ({ weight, arbitrary: fc.constant(kind) })));
   const fault = fc
     .tuple(kind, fc.constantFrom(...waits))
-    .chain(([kind, { process, numbers }]) =>
-      fc.nat(numbers.length - 1).map((i): Fault => ({ kind, process, wait: numbers[i] })),
+    .chain(([kind, { process, counter, numbers }]) =>
+      fc.nat(numbers.length - 1).map((i): Fault => ({ kind, process, [counter]: numbers[i] })),
     );
   return fc.array(fc.noShrink(fc.noBias(fault)), { maxLength: 2 });
 }
@@ -172,7 +182,7 @@ export function checkedKinds(kinds: readonly FaultKind[] = FAULT_KINDS): readonl
 
 const checkFault = optionCheck<Fault>(
   'a fault',
-  { kind: true, process: true, method: true, call: true, wait: true, at: true, afterMs: true, forMs: true },
+  { kind: true, process: true, method: true, call: true, wait: true, step: true, at: true, afterMs: true, forMs: true },
   { aliases: { atMs: 'afterMs', durationMs: 'forMs', ms: 'forMs' } },
 );
 
@@ -183,7 +193,7 @@ export function checkSchedule(schedule: Schedule): void {
   mustBeWhole('seed', schedule.seed ?? 0, 0);
   for (const fault of schedule.faults) {
     checkFault(fault);
-    const { kind, at = 'before-request', call = 1, wait = 1, afterMs = 0, forMs = 0 } = fault;
+    const { kind, at = 'before-request', call = 1, wait = 1, step = 1, afterMs = 0, forMs = 0 } = fault;
     checkedKinds([kind]);
     if (fault.method !== undefined && !RPCS.some(({ name }) => name === fault.method)) {
       throw new TypeError(
@@ -193,8 +203,9 @@ export function checkSchedule(schedule: Schedule): void {
     mustBeOneOf('at', at, MOMENTS);
     mustBeWhole('call', call, 1);
     mustBeWhole('wait', wait, 1);
-    if (fault.call !== undefined && fault.wait !== undefined)
-      throw new TypeError('a fault strikes at a "call" or at a "wait", so remove one of them');
+    mustBeWhole('step', step, 1);
+    if ([fault.call, fault.wait, fault.step].filter(Boolean).length > 1)
+      throw new TypeError('a fault strikes at a "call", a "wait" or a "step", so keep only one of them');
     mustBeWhole('afterMs', afterMs, 0);
     mustBeWhole('forMs', forMs, 0);
     if (fault.call === undefined && (fault.at ?? fault.method) !== undefined)

@@ -7,12 +7,17 @@ import type { Dialer } from '../../client/index.js';
 import type { Incarnation } from '../env/engine.js';
 import { WALL_START } from '../env/objects.js';
 import type { ClientStage } from '../stage/client-stage.js';
+import { Activity } from './activity.js';
+import type { RealWait } from './real-waits.js';
 import { userLine } from './user-line.js';
+import type { WorkQueue } from './work-queue.js';
 
 /** Code takes no virtual time, so a loop that waits for the clock without an `await` would never end. */
 const CLOCK_READS_MAX = 1_000_000;
 
 const context = new AsyncLocalStorage<SimProcess>();
+/** The process that has called a service's client, while that call runs in the service. */
+export const visitor = new AsyncLocalStorage<SimProcess>();
 
 /** @returns the simulated process whose code is running, or undefined for code outside of all runs */
 export function currentProcess(): SimProcess | undefined {
@@ -41,15 +46,6 @@ function claimExitCode(): void {
 /** Node does not let anybody replace `process.exitCode`, so this hook compares it before and after each callback. */
 export const exitCodeHook = createHook({ before: noteExitCode, after: claimExitCode });
 
-/** A wait of a process in real time. */
-export interface RealWait {
-  readonly kind: 'timer' | 'response';
-  readonly line: string | undefined;
-  isPending(): boolean;
-  /** Whether the program has canceled it because virtual time ran ahead, as a service's `stop()` or a timeout does. */
-  wasGivenUp?(): boolean;
-}
-
 export interface Supervisor {
   /** Starts the function of the process again. */
   restart(): void;
@@ -72,9 +68,17 @@ export class SimProcess {
   readonly timers: Timers;
   /** The timers that the program sets for itself. Faults strike at them. */
   waits: Timers;
-  readonly rng: Rng;
-  /** The numbers of node:crypto. A draw from `rng` would change the runs that earlier releases have printed. */
-  readonly cryptoRng: Rng;
+  /** The further events at which faults strike. They have their own numbers, so that the waits keep those of earlier releases. */
+  steps: Timers;
+  readonly work: WorkQueue;
+  activity = new Activity();
+  /** The files that it has opened. */
+  readonly descriptors = new Set<unknown>();
+  readonly fileHandles = new Set<{ close(): Promise<void> }>();
+  /** The number of real connections and look-ups that it has begun. */
+  dials = 0;
+  /** Each of these functions rejects a call that another process has made into this one. */
+  readonly calls = new Set<() => void>();
   /** The types of the real I/O that it has started. */
   readonly realIo = new Set<string>();
   readonly realWaits: RealWait[] = [];
@@ -95,14 +99,21 @@ export class SimProcess {
   /** The same for requests by `wireKey`, since only their copies reach the wire. */
   readonly linesOnWire = new Map<string, string | undefined>();
   readonly #stage: ClientStage;
+  readonly #rng: Rng;
+  readonly #cryptoRng: Rng;
   #clockReads = 0;
+  /** The real event that has woken its code last, and the turn in which it did. */
+  #waking: { readonly wait: RealWait; readonly turn: number } | undefined;
+  /** The turn in which its last call of a service ended, and the number of real waits that it had then. */
+  #callEnd: { readonly turn: number; readonly realWaits: number } | undefined;
 
-  constructor(stage: ClientStage, name: string, host: string) {
+  constructor(stage: ClientStage, work: WorkQueue, name: string, host: string) {
+    this.work = work;
     this.#stage = stage;
     this.name = name;
     this.host = host;
-    this.rng = stage.cluster.rng.split(host);
-    this.cryptoRng = this.rng.split('crypto');
+    this.#rng = stage.cluster.rng.split(host);
+    this.#cryptoRng = this.#rng.split('crypto');
     const { life, timers, net } = stage.addHost(host, (event) => {
       this.#clockReads = 0;
       noteExitCode();
@@ -112,7 +123,60 @@ export class SimProcess {
     this.life = life;
     this.timers = timers;
     this.waits = timers;
+    this.steps = timers;
     this.net = net;
+  }
+
+  /** A visitor draws its own numbers, as it did in the runs that earlier releases have printed. */
+  get rng(): Rng {
+    return (visitor.getStore() ?? this).#rng;
+  }
+
+  /** The numbers of node:crypto. A draw from `rng` would change the runs that earlier releases have printed. */
+  get cryptoRng(): Rng {
+    return (visitor.getStore() ?? this).#cryptoRng;
+  }
+
+  get #turn(): number {
+    return this.#stage.cluster.engine.events;
+  }
+
+  sharesRunWith(other: SimProcess): boolean {
+    return other.#stage === this.#stage;
+  }
+
+  /** A wait of the test counts only right after a call of a service, where the code may be that service's handler. */
+  noteRealWait(wait: RealWait): RealWait {
+    if (this.supervisor !== null || this.#callEnd?.turn === this.#turn) this.realWaits.push(wait);
+    return wait;
+  }
+
+  /** What the test has started beside a call, such as a watchdog, has not held it up. */
+  beginCall(service: SimProcess): void {
+    this.callee = service;
+    this.noteProgress();
+    if (this.supervisor === null && this.#callEnd?.turn === this.#turn) this.realWaits.length = this.#callEnd.realWaits;
+    this.#callEnd = undefined;
+  }
+
+  endCall(): void {
+    this.#callEnd = { turn: this.#turn, realWaits: this.realWaits.length };
+  }
+
+  /** Says which real event is about to run its code. It is undefined for a module that has been loaded. */
+  wake(wait: RealWait | undefined): void {
+    this.#waking = wait && { wait, turn: this.#turn };
+  }
+
+  /** If the program goes on before the next simulated event, then it has waited for the real event that woke it. */
+  noteProgress(isProgress = () => true): void {
+    if (this.#waking?.turn === this.#turn && isProgress()) this.#waking.wait.hasResumed = true;
+  }
+
+  /** Node warns or throws if it has to close a FileHandle during garbage collection. */
+  closeFiles(): void {
+    for (const handle of this.fileHandles) handle.close().catch(() => {});
+    this.fileHandles.clear();
   }
 
   /** Runs a function at once, as code of this process. */
@@ -133,18 +197,22 @@ export class SimProcess {
   kill(): void {
     this.life.end();
     this.#stage.cluster.net.down(this.host);
+    for (const abandon of this.calls) abandon();
   }
 
   /** `process.exit`. Only an exception can stop the running code, and `fail` ignores it. */
   exit(code: number | string | undefined): never {
     claimExitCode();
+    this.noteProgress();
     const status = Number(code ?? this.exitCode);
     const error = new Error(`${this.name} has called process.exit(${status}) at ${userLine()}`);
     if (this.supervisor === null) this.fail(error);
     else if (this.life.alive) {
       this.#stage.recorder?.fault(error.message);
+      this.exitCode = status;
       if (status === 0) this.supervisor.finish();
       else void this.#stage.sleep(RESTART_MS).then(this.supervisor.restart);
+      if (status !== 0) this.activity.exits.push(error.message);
       this.kill();
     }
     throw error;
@@ -168,7 +236,7 @@ export class SimProcess {
     };
   }
 
-  /** The timeout of a call that the test has made through a service's handler outlives that service, so the call fails after a crash. */
+  /** A timer that the client sets in the test's context, as for `close()`, outlives the service, so that the call ends after a crash. */
   #clientTimers(): Timers {
     const { timers, life } = this;
     const pending = new Set<TimerHandle>();
@@ -176,6 +244,7 @@ export class SimProcess {
       defer: timers.defer,
       set: (delayMs, fire) => {
         const caller = currentProcess();
+        caller?.noteProgress();
         if (caller === undefined || caller === this || caller.#stage !== this.#stage) return timers.set(delayMs, fire);
         const fireOnce = () => pending.delete(handle) && fire();
         const handle = timers.set(delayMs, fireOnce);
@@ -203,8 +272,10 @@ export class SimProcess {
         const connection = dialer.dial(endpoint);
         const unary = connection.unary.bind(connection);
         connection.unary = (path, request, ...rest) => {
+          this.noteProgress();
           if (recorder !== null) this.linesOnWire.set(wireKey(path, request), this.lineOf(request));
-          if (this.hasReturned && userLine() !== undefined) this.lateRequests.add(wireKey(path, request));
+          if (this.hasReturned && (this.calls.size > 0 || userLine() !== undefined))
+            this.lateRequests.add(wireKey(path, request));
           return unary(path, request, ...rest);
         };
         return connection;

@@ -11,13 +11,8 @@ import type { KeelClient } from '../../../src/client/index.js';
 import { Compare, Op, Session, Txn } from '../../../src/client/index.js';
 import type { Fault, Schedule, Simulation } from '../../../src/sim/index.js';
 import { checkUnderFaults, simulate } from '../../../src/sim/index.js';
+import { messageOf } from '../support/outcomes.js';
 import { PROGRAMS } from '../support/user-programs.js';
-
-const messageOf = (run: Promise<unknown>) =>
-  run.then(
-    () => expect.unreachable('the run has passed'),
-    (err: Error) => err.message,
-  );
 
 describe('a process that waits in real time', () => {
   const [copiedSleep, copiedTimeout, copiedFetch] = [promisify(setTimeout), setTimeout, fetch];
@@ -233,7 +228,7 @@ describe('a service', () => {
   test('is named if the test waits for ever in a call that has died with it', async () => {
     const program = async (sim: Simulation) => {
       const client = await sim.process('api', ({ client }) => client);
-      await client.put('key', '').catch(() => client.put('key', '', { timeoutMs: 0 }));
+      await client.put('key', '').catch(() => once(client.watch('key'), 'event'));
     };
     const run = simulate(program, { faults: [{ kind: 'crash', call: 1 }] }, { timeLimitMs: 20_000 });
     expect(await messageOf(run)).toContain('A call from the test into api may have died');

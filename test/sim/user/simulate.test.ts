@@ -1,9 +1,9 @@
 // @module-tag extended
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
 import timers, { setInterval as every, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
@@ -190,8 +190,8 @@ describe('a run that could mislead', () => {
   });
 
   test('names the real I/O of a run that has failed', async () => {
-    await expect(simulate((sim) => sim.process('a', () => stat('.').then(raise)))).rejects.toThrow(
-      /used real I\/O \(FSREQ\w+ in a\)/,
+    await expect(simulate((sim) => sim.process('a', () => [lookup('localhost'), raise()]))).rejects.toThrow(
+      /used real I\/O \(GETADDRINFO\w+ in a\)/,
     );
   });
 
