@@ -25,6 +25,19 @@ const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 const KUBERNETES = JSON.parse(readFileSync(join(root, 'scripts', 'generate', 'kubernetes.json'), 'utf8'));
 const CONTROL_PLANE = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const NODE_PROGRAMS = ['kubeadm', 'kubelet', 'kube-proxy'];
+/** The corpus of keel/sim is written with these. */
+const SERVICE_LIBRARIES = [
+  'fastify@5.12.10',
+  'express@5.3.0',
+  '@nestjs/core@12.8.0',
+  '@nestjs/common@12.8.0',
+  'reflect-metadata@0.2.2',
+  'rxjs@7.8.2',
+  'pino@10.4.0',
+  'msw@3.0.13',
+  'msw-2@npm:msw@2.15.0',
+  'undici@7.30.5',
+];
 
 const TOOLS = {
   'etcd-3.4': { version: '3.4.16', install: fromConda('etcd') },
@@ -57,6 +70,7 @@ const TOOLS = {
   bun: { version: '1.5.0', install: runtimeFromNpm('bun') },
   deno: { version: '2.9.6', install: runtimeFromNpm('deno') },
   schedulers: { version: 'node-cron@4.6.2 croner@11.2.0 @nestjs/schedule@12.0.4', install: installLibraries },
+  'service-libraries': { version: SERVICE_LIBRARIES.join(' '), install: installLibraries },
   'croner-oldest': { version: 'croner@10.0.0', install: installLibraries },
   jest: { version: 'jest@30.5.2', install: installLibraries },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },

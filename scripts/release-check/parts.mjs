@@ -62,6 +62,17 @@ const SUITES = [
     about: 'the fault tests and keel/sim find their known bugs',
     steps: ['npm run sim:mutants', suite('planted'), suite('user-programs')],
   },
+  {
+    name: 'corpus',
+    about: 'keel/sim tests ordinary services on Node 20 and 24, beside its earlier releases',
+    tools: 'service-libraries keel-0.9.0 keel-0.10.0',
+    steps: [
+      suite('sim-corpus'),
+      `PATH="$KEEL_TOOLS/node-20/bin:$PATH" ${suite('sim-corpus')}`,
+      suite('sim-corpus --release 0.9.0 --runs 100'),
+      suite('sim-corpus --release 0.10.0 --runs 100'),
+    ],
+  },
   { name: 'kill', about: '100 cycles of kill -9', steps: [suite('kill')] },
   {
     name: 'slips',

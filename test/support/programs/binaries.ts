@@ -62,6 +62,7 @@ const PROGRAMS = {
   bun: { tool: 'bun' },
   deno: { tool: 'deno' },
   schedulers: { tool: 'schedulers', names: [] },
+  'service-libraries': { tool: 'service-libraries', names: [] },
   'croner-oldest': { tool: 'croner-oldest', names: [] },
   jest: { tool: 'jest', names: [] },
   benchmark: { tool: 'benchmark', names: [] },

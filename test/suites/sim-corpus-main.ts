@@ -1,0 +1,94 @@
+/** Tests ordinary services in keel/sim: each broken twin must be found and must replay, and each correct twin must pass. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as Sim from '../../src/sim/index.js';
+import type { Program, Twins } from '../sim/support/corpus/parts.js';
+import { JOBS } from '../sim/support/corpus/parts.js';
+import { expressSignUp, fastifyPoints } from '../sim/support/corpus/web-services.js';
+import { archiver, mockAgent, msw, nestPayments, stub } from '../sim/support/corpus/workers.js';
+import { findProgram } from '../support/programs/binaries.js';
+import { suiteArgs } from './suite-args.js';
+
+const USAGE = `usage: npm run suite -- sim-corpus [--seeds N] [--runs N] [--only TEXT] [--release VERSION]
+
+  --seeds N           searches for each bug, with the default options; default 10
+  --runs N            runs of each correct twin; default 1000
+  --only TEXT         only the programs whose name has this text
+  --release VERSION   runs the correct twins on 0.9.0 or 0.10.0, to show whether a false failure is new. Its failures are only printed
+`;
+
+const CORPUS: Record<string, Program> = {
+  'Fastify with pino': fastifyPoints,
+  'Express with a configuration file and scrypt': expressSignUp,
+  'NestJS with a stub for fetch': nestPayments(stub),
+  'NestJS with MockAgent': nestPayments(mockAgent),
+  'NestJS with msw': nestPayments(msw),
+  'an archiver with import(), gzip and crypto.subtle': archiver,
+};
+
+const text = { type: 'string' } as const;
+const {
+  seeds = '10',
+  runs = '1000',
+  only = '',
+  release,
+} = suiteArgs(USAGE, { seeds: text, runs: text, only: text, release: text });
+const { checkUnderFaults, simulate }: typeof Sim = await import(
+  release === undefined ? '../../src/sim/index.js' : simulatorOf(release)
+);
+
+function simulatorOf(version: string): string {
+  const keel = findProgram(`keel-${version}` as 'keel-0.10.0');
+  if (!keel) throw new Error(`that release is missing: npm run tools -- keel-${version}`);
+  return new URL('../sim/index.js', pathToFileURL(realpathSync(keel))).href;
+}
+
+async function passCorrectTwin({ run }: Twins): Promise<string> {
+  assert.equal((await simulate((sim) => run(sim, true))).value, JOBS, 'the run without faults has left jobs undone');
+  let jobs = 0;
+  const { faults } = await checkUnderFaults(async (sim) => (jobs += await run(sim, true)), {
+    seed: 1,
+    runs: Number(runs),
+  });
+  return `the correct twin passed ${runs} runs with ${faults} faults and ${jobs} jobs`;
+}
+
+async function findBrokenTwin({ run }: Twins): Promise<string> {
+  const failureOf = (options: Sim.CheckOptions) =>
+    checkUnderFaults((sim) => run(sim, false), options).then(
+      () => null,
+      (error: Sim.SimulationError) => error,
+    );
+  let found = 0;
+  for (let seed = 1; seed <= Number(seeds); seed++) {
+    const failure = await failureOf({ seed });
+    if (failure === null) continue;
+    if (!(failure.cause instanceof assert.AssertionError) || failure.picture === null) throw failure;
+    assert.notEqual(failure.schedule.faults.length, 0, 'the broken twin fails without a fault');
+    assert.equal(String((await failureOf({ replay: failure.schedule }))?.cause), String(failure.cause));
+    found++;
+  }
+  const summary = `the broken twin was found and replayed for ${found} of ${seeds} seeds`;
+  assert(found >= 0.9 * Number(seeds), summary);
+  return summary;
+}
+
+const root = mkdtempSync(join(tmpdir(), 'keel-corpus-'));
+for (const [name, program] of Object.entries(CORPUS).filter(([name]) => name.includes(only))) {
+  const twins = program(mkdtempSync(join(root, 'program-')));
+  for (const check of release === undefined ? [passCorrectTwin, findBrokenTwin] : [passCorrectTwin]) {
+    const before = process.cpuUsage();
+    const outcome = await check(twins).catch(({ message }: Error) => {
+      if (release !== undefined) return `${release} fails the correct twin: ${message.split('\n')[0]}`;
+      process.exitCode = 1;
+      return `FAILED: ${message}`;
+    });
+    const { user, system } = process.cpuUsage(before);
+    console.log(`${name}: ${outcome} (${((user + system) / 1e6).toFixed(1)} s of CPU time)`);
+  }
+  await twins.close?.();
+}
+rmSync(root, { recursive: true, force: true });
