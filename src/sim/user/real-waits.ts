@@ -1,8 +1,7 @@
 /** Decides whether a process has waited for something real, for which virtual time does not stand still. */
 import { setTimeout } from '../../base/util/time/real-timers.js';
-import type { SimProcess } from './sim-process.js';
-import { WORK_MS_MAX } from './work-queue.js';
 
+export const WORK_MS_MAX = 30_000;
 const IN_MEMORY = 'Replace it with an object in memory';
 const WAYS_OUT = {
   timer:
@@ -30,8 +29,14 @@ export interface RealWait {
   isUndecided?: boolean;
 }
 
+export interface Waiter {
+  readonly name: string;
+  readonly life: { readonly alive: boolean };
+  readonly realWaits: RealWait[];
+}
+
 /** Says what the process has waited for in real time, if anything. Without faults, a wait that it has given up counts too. */
-export function realWaitOf({ name, life, realWaits }: SimProcess, hasFaults: boolean): string | undefined {
+export function realWaitOf({ name, life, realWaits }: Waiter, hasFaults: boolean): string | undefined {
   const stateOf = (wait: RealWait): string | undefined => {
     if (!hasFaults && wait.wasGivenUp?.()) return 'has waited in vain';
     if (wait.hasResumed) return 'has waited';
@@ -46,7 +51,7 @@ export function realWaitOf({ name, life, realWaits }: SimProcess, hasFaults: boo
   );
 }
 
-export async function untilDecided(processes: readonly SimProcess[]): Promise<void> {
+export async function untilDecided(processes: readonly Waiter[]): Promise<void> {
   const waits = processes.flatMap(({ realWaits }) => realWaits);
   for (let poll = 0; poll < CALLBACKS.polls && waits.some(({ isUndecided }) => isUndecided); poll++)
     await new Promise((resolve) => setTimeout(resolve, CALLBACKS.everyMs));

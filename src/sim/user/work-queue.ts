@@ -1,9 +1,10 @@
+import type { Timers } from '../../base/util/interfaces/env.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../base/util/time/real-timers.js';
 import type { ClientStage } from '../stage/client-stage.js';
-import type { SimProcess } from './sim-process.js';
+import type { Waiter } from './real-waits.js';
+import { WORK_MS_MAX } from './real-waits.js';
 import { captureStack, stackLines, userLine } from './user-line.js';
 
-export const WORK_MS_MAX = 30_000;
 /** In a chain of work in which each result starts the next request, every thousandth result is late. So a loop cannot stop the clock. */
 const CHAIN = { length: 1000, delaysMs: [10, 100, 1000, 10_000] };
 /** After a run, each chain may go on for this many results, so that a logger can finish its line. */
@@ -17,8 +18,16 @@ const FINAL_ROUNDS = 20;
  */
 export type Delivery = 'own' | 'shared' | 'direct';
 
+/** The process that has started the work. */
+interface Requester extends Waiter {
+  readonly steps: Timers;
+  wake(wait: undefined): void;
+  fail(error: unknown): void;
+  closeFiles(): void;
+}
+
 interface Work {
-  readonly owner: SimProcess;
+  readonly owner: Requester;
   readonly delivery: Delivery;
   readonly origin: Error;
   deliver?: () => void;
@@ -39,7 +48,7 @@ export class WorkQueue {
   }
 
   /** Returns the function to call when the work has ended. Its argument hands the result to the program. */
-  begin(owner: SimProcess, delivery: Delivery): (deliver: () => void) => void {
+  begin(owner: Requester, delivery: Delivery): (deliver: () => void) => void {
     if (this.#isOver) return (deliver) => deliver();
     const work: Work = { owner, delivery, origin: captureStack() };
     this.#pending.add(work);
@@ -106,7 +115,7 @@ export class WorkQueue {
   }
 
   /** Ends the work of a run, so that none of it changes a file during the next run. */
-  async close(survivors: readonly SimProcess[]): Promise<void> {
+  async close(survivors: readonly Requester[]): Promise<void> {
     for (let round = 0; round < FINAL_ROUNDS; round++) {
       await this.settle();
       const due = [...this.#undelivered].filter(
