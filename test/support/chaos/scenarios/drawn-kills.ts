@@ -1,3 +1,4 @@
+import { catchUpFlag } from '../../servers/cluster/etcd-flags.js';
 import type { ClusterOptions } from '../../servers/cluster.js';
 import { until } from '../../time/until.js';
 import { hasCleanLogs } from '../checks.js';
@@ -18,7 +19,7 @@ export function drawnKills({ cluster = {}, lossy, clients = 6 }: DrawnKills): Sc
   return {
     cluster(rng) {
       const { catchUpEntries, ...drawn } = drawRound(rng);
-      const flags = [`--experimental-snapshot-catchup-entries=${catchUpEntries}`, ...(cluster.flags ?? [])];
+      const flags = [catchUpFlag(catchUpEntries), ...(cluster.flags ?? [])];
       return { ...drawn, readyTimeoutMs: 30_000, ...cluster, flags };
     },
     traffic: { clients, restMs: 25 },
