@@ -27,11 +27,15 @@ export class Director {
   }
 
   async takeSteps(): Promise<void> {
-    const { loop, user } = this.#world;
-    const { steps, hasService, forbidsPods, fault } = this.#scenario;
+    const { loop, user, history, network } = this.#world;
+    const { steps, hasService, forbidsPods, slowMethod, fault } = this.#scenario;
     if (this.#manifests.some(({ kind }) => kind === 'Widget')) await create(user, WIDGET_CRD);
     if (forbidsPods) await this.#act({ does: 'forbid new pods' }, SHOP);
     await loop.sleep(5000);
+    if (slowMethod !== null) {
+      history.note(`fault: the controllers' ${slowMethod} requests are slow`);
+      network.slowDown(slowMethod, Infinity);
+    }
     this.#inject(fault, this.#manifests[0]!);
     for (const manifest of [...(hasService ? [SERVICE] : []), ...this.#manifests]) await this.#create(manifest);
     for (const step of steps) {
@@ -56,6 +60,13 @@ export class Director {
     const { history, network } = this.#world;
     if (fault === null) return;
     if ('skips' in fault) return void network.writeFaults.push({ ...fault });
+    if (fault.does === 'slow') {
+      const creator = { Deployment: 'replicaset', Widget: 'garbage-collector' }[kind] ?? kind.toLowerCase();
+      const name = fault.controller === 'creator' ? creator : fault.controller;
+      const actor = name === 'scheduler' ? name : `${name}-controller`;
+      history.note(`fault: the requests of ${actor} are slow for ${fault.forMs} ms`);
+      return network.slowDown(actor, fault.forMs);
+    }
     const plurals: Record<string, string> = {
       workload: `${kind.toLowerCase()}s`,
       revisions: { Deployment: 'replicasets', Widget: 'configmaps', Job: 'pods' }[kind] ?? 'controllerrevisions',

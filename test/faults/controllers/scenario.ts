@@ -8,7 +8,7 @@ const between = (min: number, max: number) => fc.integer({ min, max });
 const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
 
 const readiness = among('soon', 'soon', 'late', 'never');
-const minReadySeconds = among(0, 0, 3);
+const minReadySeconds = among(0, 3);
 const revisionHistoryLimit = among(10, 10, 0);
 const rolling = <const T>(rollingUpdate: T) => ({ type: 'RollingUpdate', rollingUpdate });
 
@@ -87,18 +87,19 @@ const node = among('node-2', 'node-3');
 const rollouts = [action(14, 'roll out', { readiness }), action(3, 'roll back', {})];
 const scale = action(5, 'scale', { replicas: between(0, 4) });
 const pause = action(3, 'pause or resume', {});
-const deleteCrd = action(5, 'delete the CRD', {});
+const deleteCrd = action(12, 'delete the CRD', {});
 const deletions = [
   action(4, 'delete', { propagationPolicy, createsAgain: fc.boolean() }),
   action(1, 'create', {}),
   action(1, 'delete the namespace', {}),
 ];
+const strikeNode = action(3, 'strike a node', { node, fate: among('is deleted', 'changes its pool', 'falls silent') });
 const mishaps = [
   action(8, 'strike a pod', {
     pod: between(0, 3),
     fate: among('fails', 'exits', 'turns unready', 'is evicted', 'is deleted by force', 'loses its labels'),
   }),
-  action(3, 'strike a node', { node, fate: among('is deleted', 'changes its pool', 'falls silent') }),
+  strikeNode,
   action(2, 'forbid new pods', {}),
   action(1, 'delete the Service', { propagationPolicy, createsAgain: fc.boolean() }),
   ...deletions,
@@ -110,26 +111,47 @@ const stall = {
   informer: among('pods', 'pods', 'pods', 'workload', 'workload', 'revisions', 'nodes', 'services', 'endpointslices'),
   forMs: among(500, 3000, 20_000),
 };
-const skips = between(0, 8);
+const skips = fc.oneof(between(0, 1), between(0, 10));
 
 const faults = fc.oneof(
   action(3, 'lag', stall),
   action(2, 'relist', stall),
+  // `creator` is the controller that creates the workload's pods.
+  action(2, 'slow', { controller: among('creator', 'garbage-collector', 'scheduler'), forMs: among(3000, 20_000) }),
   action(1, 'crash', { skips, strikes: among(1) }),
-  action(2, 'reject', { skips, strikes: among(1, 3, 8) }),
+  action(2, 'reject', { skips, strikes: among(1, 3, 25) }),
   action(2, 'lose', { skips, strikes: among(1, 3) }),
 );
 
-function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<Action>) {
+interface Pace {
+  readonly pausesMs: number[];
+  readonly stepsMax: number;
+  readonly slowMethods: (string | null)[];
+}
+
+/** Steps overtake each other. */
+const HECTIC: Pace = {
+  pausesMs: [10_000, 10_000, 2000, 2000, 300, 5, 30_000],
+  stepsMax: 6,
+  slowMethods: [null, null, null, null, null, null, 'DELETE', 'GET', 'POST', 'PUT'],
+};
+/** Most steps find the cluster at rest, so that the rules which need calm apply. */
+const steady = (slowMethod: string): Pace => ({
+  pausesMs: [15_000],
+  stepsMax: 2,
+  slowMethods: [null, slowMethod, slowMethod],
+});
+
+function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<Action>, pace = HECTIC) {
   const step = fc.record({
-    afterMs: among(10_000, 10_000, 2000, 2000, 300, 5, 30_000),
+    afterMs: among(...pace.pausesMs),
     workload: between(0, 1),
     /** It begins just before the action, which gives it writes and events to strike. */
     fault: fc.option(faults, { freq: 2 }),
     action: actions,
   });
   return fc.record({
-    steps: fc.array(step, { maxLength: 6, size: 'max' }),
+    steps: fc.array(step, { minLength: 1, maxLength: pace.stepsMax, size: 'max' }),
     workloads,
     /** Whether admission rejects all pods from the start. */
     forbidsPods: between(0, 11).map((lot) => lot === 11),
@@ -138,6 +160,8 @@ function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<
     fault: fc.option(faults, { freq: 2 }),
     /** The longest time that a request, a response or an event travels. */
     latencyMs: among(2, 20, 300),
+    /** Requests with this method are slow until the faults stop, as behind a slow webhook. */
+    slowMethod: among(...pace.slowMethods),
     seed: fc.noShrink(fc.nat()),
   });
 }
@@ -145,11 +169,23 @@ function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<
 const alone = (kind: Workload['kind'], actions: fc.WeightedArbitrary<Action>[]) =>
   scenariosOf(fc.tuple(WORKLOADS[kind] as fc.Arbitrary<Workload>), fc.oneof(...actions));
 
+/** Rolls out a healthy workload that has enough pods to break a limit. */
+function rolloutsOf(kind: Workload['kind'], size: object) {
+  const healthy = WORKLOADS[kind].map(({ spec }): Workload[] => [
+    { kind, spec: { ...spec, ...size }, readiness: 'soon' },
+  ]);
+  return scenariosOf(healthy, fc.oneof(...rollouts), steady('DELETE'));
+}
+
 export const scenarios = fc.oneof(
-  weighted(5, alone('Deployment', [...rollouts, scale, pause, ...mishaps])),
+  weighted(2, rolloutsOf('Deployment', { replicas: 4, minReadySeconds: 0 })),
+  weighted(1, rolloutsOf('StatefulSet', { replicas: 3 })),
+  weighted(1, rolloutsOf('DaemonSet', {})),
+  weighted(1, scenariosOf(fc.tuple(WORKLOADS.Widget), fc.oneof(deleteCrd, ...deletions), steady('GET'))),
+  weighted(4, alone('Deployment', [...rollouts, scale, pause, ...mishaps])),
   weighted(1, alone('ReplicaSet', [scale, ...mishaps])),
   weighted(3, alone('StatefulSet', [...rollouts, scale, ...mishaps])),
-  weighted(3, alone('DaemonSet', [...rollouts, ...mishaps])),
+  weighted(3, alone('DaemonSet', [...rollouts, strikeNode, strikeNode, ...mishaps])),
   weighted(4, alone('Job', [scale, pause, ...mishaps])),
   weighted(2, alone('Widget', [deleteCrd, ...deletions])),
   weighted(1, scenariosOf(fc.tuple(workload, workload), anyAction)),

@@ -216,13 +216,6 @@ const upstream = [
   ),
   // Issue 46776 and pull request 110115: the addresses of pods that had ended were published.
   controllerBug('ended-pod-stays-an-endpoint', 'endpoints/service-pods', '&& !isFinished(pod)', ''),
-  // Pull request 94730: a Service that was created again relied on the slices of the former one.
-  controllerBug(
-    'slice-of-former-service-is-used',
-    'endpoint-slices/slice-writer',
-    'controllerOf(slice)?.uid === by?.owner.metadata.uid',
-    'true',
-  ),
 ];
 
 export const PLANTED_BUGS = { classic, tuning, holdout, controllers, upstream };

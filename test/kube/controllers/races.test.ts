@@ -5,7 +5,7 @@ import { play } from '../../faults/controllers/run.js';
 import type { Action, Fault, Scenario, Workload } from '../../faults/controllers/scenario.js';
 import { describeFailure } from '../../faults/controllers/timeline.js';
 
-const step = (afterMs: Scenario['steps'][0]['afterMs'], action: Action, fault: Fault | null = null) => ({
+const step = (afterMs: number, action: Action, fault: Fault | null = null) => ({
   afterMs,
   action,
   fault,
@@ -13,7 +13,14 @@ const step = (afterMs: Scenario['steps'][0]['afterMs'], action: Action, fault: F
 });
 
 async function expectRulesKept(kind: Workload['kind'], spec: object, more: Partial<Scenario>) {
-  const plain = { steps: [], forbidsPods: false, hasService: false, fault: null, latencyMs: 2 as const };
+  const plain = {
+    steps: [],
+    forbidsPods: false,
+    hasService: false,
+    slowMethod: null,
+    fault: null,
+    latencyMs: 2 as const,
+  };
   const { violation, timeline } = await play({
     ...plain,
     workloads: [{ kind, spec, readiness: 'soon' }],

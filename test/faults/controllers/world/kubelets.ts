@@ -19,10 +19,13 @@ export class Kubelets {
   readonly #client: ApiClient;
   /** The timer of each pod's next step, by uid. */
   readonly #timers = new Map<string, unknown>();
+  readonly #startMs: number;
   #addresses = 0;
   #isHealed = false;
 
-  constructor(loop: EventLoop, history: History, client: ApiClient) {
+  /** @param startMs the longest time that a pod takes to start */
+  constructor(loop: EventLoop, history: History, client: ApiClient, startMs: number) {
+    this.#startMs = startMs;
     this.#loop = loop;
     this.#history = history;
     this.#client = client;
@@ -82,7 +85,7 @@ export class Kubelets {
     else if (isReady(pod)) {
       if (isOfJob) after(100, 5000, () => this.report(pod, 'Succeeded'));
     } else if (pod.status.phase === 'Pending') {
-      after(5, 1000, readiness === 'soon' ? becomeReady : () => this.report(pod, 'Running'));
+      after(1, this.#startMs, readiness === 'soon' ? becomeReady : () => this.report(pod, 'Running'));
     } else if (readiness !== 'never') after(2000, 10_000, becomeReady);
   }
 }

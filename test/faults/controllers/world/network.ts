@@ -17,6 +17,7 @@ const REJECTED: Answer = { status: 500, body: 'the write was rejected', retryAft
 const EXPIRED = JSON.stringify({ type: 'ERROR', object: { code: 410, message: 'too old resource version' } });
 /** The API server passes a write on to its watches in less time than this. */
 const REST_MS = 1;
+const SLOW_MS = 2000;
 
 /**
  * A controller that has not seen its object's deletion creates pods as fast as the garbage collector deletes them.
@@ -29,7 +30,7 @@ const pluralOf = ({ path }: Request): string => /(\w+)(\?|$)/.exec(path)![1]!;
 /** Carries the requests and watches of the controllers, with delays and faults. It tells the history when nothing is under way. */
 export class Network {
   writeFaults: WriteFault[] = [];
-  /** The number of faults that have met a write or an event. */
+  /** The number of faults that have met a request or an event. */
   struck = 0;
   onCrash = (): void => {};
   readonly #loop: EventLoop;
@@ -40,6 +41,8 @@ export class Network {
   readonly #stalls = new Map<string, { untilMs: number; losesEvents: boolean }>();
   /** The resources whose watch has expired, and which have not been listed since. */
   readonly #expired = new Set<string>();
+  /** By controller or HTTP method. */
+  readonly #slowUntilMs = new Map<string, number>();
   #underWay = 0;
   #restTimer: unknown;
 
@@ -55,7 +58,13 @@ export class Network {
     this.#stalls.set(plural, { untilMs: this.#loop.now + forMs, losesEvents });
   }
 
+  /** Delays the requests for objects that a controller makes, or that have an HTTP method. */
+  slowDown(actorOrMethod: string, forMs: number): void {
+    this.#slowUntilMs.set(actorOrMethod, this.#loop.now + forMs);
+  }
+
   heal(): void {
+    this.#slowUntilMs.clear();
     this.writeFaults = [];
     this.#stalls.clear();
   }
@@ -73,10 +82,11 @@ export class Network {
 
   /** @param life ends when the process crashes. Its requests then never arrive or return. */
   link(life: AbortSignal): Link {
-    const travel = () => new Promise<void>((resolve) => this.delay(this.#tripMs(), () => life.aborted || resolve()));
+    const travel = (extraMs = 0) =>
+      new Promise<void>((resolve) => this.delay(this.#tripMs() + extraMs, () => life.aborted || resolve()));
     return {
       send: async (request) => {
-        await travel();
+        await travel(this.#slownessMs(request));
         const response = await this.#deliver(request);
         await travel();
         if (response === null) throw new Error('socket hang up');
@@ -84,6 +94,13 @@ export class Network {
       },
       watch: (request, onLine, signal) => this.#watch(request, onLine, signal),
     };
+  }
+
+  #slownessMs({ actor, method, path }: Request): number {
+    const isSlow = [actor, method].some((key) => (this.#slowUntilMs.get(key) ?? 0) > this.#loop.now);
+    if (!isSlow || !path.includes('/namespaces/')) return 0;
+    this.struck++;
+    return this.#loop.rng.between(0, SLOW_MS);
   }
 
   #tripMs(): number {

@@ -38,7 +38,8 @@ export async function startWorld(loop: EventLoop, { earlier, latencyMs, hasHeart
     kubelets.observe(write);
   });
   const server = await startServer(loop, store, log);
-  const kubelets = new Kubelets(loop, history, clientOf(server, 'the kubelet'));
+  // Pods that start within a few round trips race with the controllers' reaction to the pods before them.
+  const kubelets = new Kubelets(loop, history, clientOf(server, 'the kubelet'), 5 * latencyMs);
   const network = new Network(loop, server, history, latencyMs);
   history.timeline.length = 0;
   isStarted = true;
