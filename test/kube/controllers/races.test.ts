@@ -54,3 +54,11 @@ test('an object is removed if its deletion with Foreground becomes one with Orph
   ];
   await expectRulesKept('ReplicaSet', { replicas: 0 }, { steps, latencyMs: 20 });
 });
+
+test('a ReplicaSet that loses its owner while its foreground deletion is under way is not collected', async () => {
+  const steps = [
+    step(10_000, { does: 'delete', propagationPolicy: 'Foreground', createsAgain: false }),
+    step(50, { does: 'delete', propagationPolicy: 'Orphan', createsAgain: false }),
+  ];
+  await expectRulesKept('Deployment', { replicas: 1 }, { steps, slowMethod: 'DELETE' });
+});

@@ -107,13 +107,16 @@ export class Collector {
       return;
     }
     const { resourceVersion = '', finalizers = [] } = live.metadata;
+    // Sent with the resourceVersion: an owner that was added or removed meanwhile prevents the deletion.
+    const preconditions = { uid: node.uid, resourceVersion };
     if (any('waiting') && node.dependents.size > 0) {
       // Dependents that wait for their own dependents may form a cycle. No longer blocking the owner breaks it.
-      if ([...node.dependents].some((dependent) => dependent.deletingDependents)) {
+      const isBlocking = refs.some((ref) => ref.blockOwnerDeletion);
+      if (isBlocking && [...node.dependents].some((dependent) => dependent.deletingDependents)) {
         const ownerReferences = refs.map((ref) => ({ ...ref, blockOwnerDeletion: false }));
         await this.#patchOwners(client, live, ownerReferences);
+        return this.#queue.add(node.uid);
       }
-      const preconditions = { uid: node.uid };
       await orNull(client.delete(namespace, name, { propagationPolicy: 'Foreground', preconditions }));
       return;
     }
@@ -122,8 +125,6 @@ export class Collector {
       : finalizers.includes(FOREGROUND)
         ? 'Foreground'
         : 'Background';
-    // Sent with the resourceVersion: an owner added meanwhile prevents the deletion.
-    const preconditions = { uid: node.uid, resourceVersion };
     await orNull(client.delete(namespace, name, { propagationPolicy, preconditions }));
   }
 
