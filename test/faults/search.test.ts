@@ -92,7 +92,7 @@ describe('npm run test:faults', { ...extended, timeout: 600_000 }, () => {
     ['commit-of-earlier-term', /commits entry \d+ of term \d+ by counting replicas.*becomes leader/s],
     ['vote-forgotten-by-server', /voted for .* but restarts with a vote for nobody/],
     ['live-watch-includes-end', /the watch of ".*" up to ".*"/],
-    ['rejected-pod-stops-job-status', /A Job has a start time.*syncJob.*the user creates Job.*--only controllers/s],
+    ['deleted-crd-leaves-dependents', /No dependent outlives its owner.*deletes CustomResource.*--only controllers/s],
   ])('finds the planted bug %s, and says what is wrong', (name, words) => {
     // Shrinking a whole cluster takes too long here.
     const explain = name.endsWith('server') ? '' : ' --explain';

@@ -50,7 +50,7 @@ function changesOf({ before, object }: Write): string {
 
 function factsOf(object: KubeObject): Record<string, unknown> {
   const { metadata, spec = {}, status = {} } = object;
-  const { conditions = [], uncountedTerminatedPods = {} } = status;
+  const conditions = status.conditions ?? [];
   return {
     'spec.replicas': spec.replicas,
     image: (spec.template?.spec ?? spec).containers?.[0].image,
@@ -62,7 +62,7 @@ function factsOf(object: KubeObject): Record<string, unknown> {
     finalizers: metadata.finalizers?.join(),
     endpoints: object.endpoints?.length,
     phase: status.phase,
-    uncounted: Object.values(uncountedTerminatedPods).flat().length,
+    uncounted: Object.values(status.uncountedTerminatedPods ?? {}).flat().length,
     ...Object.fromEntries(Object.entries(status).filter(([, value]) => typeof value === 'number')),
     ...Object.fromEntries(conditions.map((condition: Record<string, string>) => [condition.type, condition.status])),
   };

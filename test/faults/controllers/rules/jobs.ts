@@ -55,6 +55,7 @@ export const JOB_RULES: Rule[] = [
       if (!hasFinalizer(before, TRACKING) || hasFinalizer(after, TRACKING)) return false;
       // A pod that is no longer needed loses its finalizer uncounted, and may end just before that.
       if (!known || !hasEnded(known) || !job || isDeleting(job) || isFinished(job)) return false;
+      if (history.all('Namespace').some(isDeleting)) return false;
       if (job.spec.podFailurePolicy && holds(pod, 'DisruptionTarget')) return false;
       if (isIndexed(job) && pod.status.phase === 'Succeeded') return false;
       const isListed = ['succeeded', 'failed'].some((how) => listed(job, how, history).has(uidOf(pod)));

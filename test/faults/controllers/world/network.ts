@@ -11,6 +11,7 @@ export interface WriteFault {
   /** The number of writes that pass first. */
   skips: number;
   strikes: number;
+  isNoted?: boolean;
 }
 
 const REJECTED: Answer = { status: 500, body: 'the write was rejected', retryAfterMs: undefined };
@@ -117,7 +118,8 @@ export class Network {
     this.struck++;
     const what = `${method} ${path.replace(/.*\/v1\/(namespaces\/\w+\/)?/, '')} of ${actor}`;
     if (fault.does === 'reject') {
-      this.#history.note(`fault: ${what} is rejected`);
+      if (!fault.isNoted) this.#history.note(`fault: ${what} is rejected, and up to ${fault.strikes} further writes`);
+      fault.isNoted = true;
       return REJECTED;
     }
     const response = await this.#server.send(request);
