@@ -19,14 +19,14 @@ test('each bug of test/faults/search/planted-bugs.ts matches the build exactly o
 
 test('the fault search begins with the cheapest layer, and gives each layer its share', () => {
   const schedule = new Schedule(LAYER_NAMES, 1, Number.POSITIVE_INFINITY);
-  const order = Array.from({ length: 1200 }, () => {
+  const order = Array.from({ length: 12_000 }, () => {
     const { layer } = schedule.next(1, false)!;
-    schedule.charge(layer, 0.1);
+    schedule.charge(layer, 0.01);
     return layer;
   });
   expect([...new Set(order)]).toEqual(LAYER_NAMES);
   for (const name of LAYER_NAMES)
-    expect(order.filter((layer) => layer === name).length / 12).toBeCloseTo(LAYERS[name].share, 0);
+    expect(order.filter((layer) => layer === name).length / 120).toBeCloseTo(LAYERS[name].share, 0);
   expect(schedule.next(1, true)).toBeNull();
 });
 
