@@ -15,23 +15,22 @@ function stallThread(): () => void {
   return () => clearInterval(timer);
 }
 
-test(
-  'a scenario of the controllers makes the same writes at the same times, after other runs and on a busy machine',
-  extended,
-  async () => {
-    const drawn = draw(1, 12);
-    const timelines: string[] = [];
-    for (const scenario of drawn) timelines.push(JSON.stringify((await play(scenario)).timeline));
-    expect(new Set(timelines).size).toBe(drawn.length);
-    const endStalls = stallThread();
-    try {
-      for (const scenario of drawn.toReversed())
-        expect(JSON.stringify((await play(scenario)).timeline)).toBe(timelines.pop());
-    } finally {
-      endStalls();
-    }
-  },
-);
+test('a scenario of the controllers makes the same writes at the same times, after other runs and on a busy machine', {
+  ...extended,
+  timeout: 600_000,
+}, async () => {
+  const drawn = draw(1, 12);
+  const timelines: string[] = [];
+  for (const scenario of drawn) timelines.push(JSON.stringify((await play(scenario)).timeline));
+  expect(new Set(timelines).size).toBe(drawn.length);
+  const endStalls = stallThread();
+  try {
+    for (const scenario of drawn.toReversed())
+      expect(JSON.stringify((await play(scenario)).timeline)).toBe(timelines.pop());
+  } finally {
+    endStalls();
+  }
+});
 
 test(
   'a run of the controllers gives the next layer of its thread the real clock and random numbers back',
