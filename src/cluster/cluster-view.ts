@@ -7,6 +7,8 @@ import { isSameMember } from './stored-members.js';
 
 /** A member gives a read up after 7 s by default, and needs some of that time itself. */
 export const READ_DELAY_MS_MAX = 6500;
+/** By default, a member gives a new connection up if its peer's first response takes this long. */
+const DIAL_DELAY_MS_MAX = 4500;
 
 /** What is known of one member at one moment. */
 export interface MemberView extends ClusterMember, Pick<MemberStatus, 'state' | 'pid'> {
@@ -67,13 +69,15 @@ export class ClusterView {
   isTooSlow({ name }: MemberView): boolean {
     const leader = this.leader?.name;
     if (leader === undefined || leader === name) return false;
-    return 2 * this.#faults.delayOf(name) + 4 * this.#faults.delayOf(leader) > READ_DELAY_MS_MAX;
+    const toQuorumMs = 2 * this.#faults.delayOf(leader);
+    const toLeaderMs = 2 * this.#faults.delayOf(name) + toQuorumMs;
+    return toLeaderMs >= DIAL_DELAY_MS_MAX || toLeaderMs + toQuorumMs > READ_DELAY_MS_MAX;
   }
 
   /** @returns why it is no use to wait until this member serves, or null if it can come to serve */
   obstacleOf(member: MemberView): string | null {
     if (this.#isOfAnotherCluster(member)) return 'it has the data of another cluster';
-    if (this.isTooSlow(member)) return 'its links are too slow for a read';
+    if (this.isTooSlow(member)) return 'its links are too slow';
     const { leader } = this;
     if (leader !== undefined && !this.#faults.isCut(member.name, leader.name)) return null;
     if (!this.reachesQuorum(member)) return 'it reaches no quorum';

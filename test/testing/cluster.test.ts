@@ -222,6 +222,15 @@ describe('startTestCluster', extended, () => {
     await cluster.heal();
   });
 
+  test('restart() of a member whose links are too slow to connect returns when it listens', async () => {
+    const leader = await cluster.leader();
+    const slow = cluster.members.find((member) => member !== leader)!;
+    await cluster.slow(slow, { byMs: 3000 });
+    await slow.restart();
+    await cluster.heal();
+    expect(await answers(slow)).toBe(true);
+  });
+
   test('heal() ends a delay that is in progress, and resumes no member', pausing, async () => {
     const leader = await cluster.leader();
     const paused = cluster.members.find((member) => member !== leader)!;
