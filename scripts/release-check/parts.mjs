@@ -65,8 +65,9 @@ const SUITES = [
   {
     name: 'corpus',
     about: 'keel/sim tests ordinary services on Node 20 and 24, beside its earlier releases',
-    tools: 'service-libraries keel-0.9.0 keel-0.10.0',
+    tools: 'service-libraries node-26 keel-0.9.0 keel-0.10.0',
     steps: [
+      ...['20', '26'].map((node) => `PATH="$KEEL_TOOLS/node-${node}/bin:$PATH" ${testAll('test/sim/user/')}`),
       suite('sim-corpus'),
       `PATH="$KEEL_TOOLS/node-20/bin:$PATH" ${suite('sim-corpus')}`,
       suite('sim-corpus --release 0.9.0 --runs 100'),

@@ -25,8 +25,9 @@ const CORPUS: Record<string, Program> = {
   'Express with a configuration file and scrypt': expressSignUp,
   'NestJS with a stub for fetch': nestPayments(stub),
   'NestJS with MockAgent': nestPayments(mockAgent),
-  'NestJS with msw': nestPayments(msw),
   'an archiver with import(), gzip and crypto.subtle': archiver,
+  // With msw 3 the heap grows by a megabyte in each run, which would slow down the programs after it.
+  'NestJS with msw': nestPayments(msw),
 };
 
 const text = { type: 'string' } as const;

@@ -22,6 +22,9 @@ export class Activity implements ProcessCoverage {
   readonly exits: string[] = [];
   /** Its `process.exitCode` when its function returned. */
   exitCode = 0;
+  /** Whether a call of an exposed function has succeeded, and the error of the last call that has not. */
+  hasServed = false;
+  callError: string | undefined;
   #hasWrittenAfterExit = false;
   readonly #leasedKeys = new Set<string>();
 
@@ -59,7 +62,7 @@ export class Activity implements ProcessCoverage {
 export type Activities = ReadonlyMap<string, Activity>;
 
 function loopText({ exits }: Activity): string {
-  return `${exits.at(-1)}. It has exited ${exits.length} times without any fault, and has written nothing after its first exit`;
+  return `${exits.at(-1)}. It has exited ${exits.length} times without any fault, and has written nothing but locks and leased keys after its first exit`;
 }
 
 /** Returns a sentence for each process that is in a crash loop. */
@@ -80,12 +83,24 @@ export function coverageOf(runs: readonly Activities[]): Record<string, ProcessC
 /** Returns at most one warning for each process of the run without faults. */
 export function warningsOf(calm: Activities, coverage: Record<string, ProcessCoverage>): string[] {
   return [...calm].flatMap(([name, activity]) => {
-    const { requests, waits, faults } = coverage[name]!;
-    if (activity.isInCrashLoop) return `${loopText(activity)}, so its work may be untested`;
-    if (activity.exitCode !== 0)
-      return `${name} has ended with process.exitCode ${activity.exitCode} without any fault, so its work may be untested`;
+    const doubt = doubtAbout(name, activity);
+    if (doubt !== undefined) return `${doubt}, so its work may be untested`;
+    const { starts, requests, waits, faults } = coverage[name]!;
     if (requests + waits === 0)
       return `${name} did nothing: it made no request and no wait. Give it work, and use its own client`;
+    if (starts > activity.starts && requests + waits === activity.requests + activity.waits)
+      return `${name} did nothing after the first run. A module runs only once, so start the service with a function`;
     return faults === 0 ? `no fault has struck ${name}. Raise the option runs, or give it work before sim.heal()` : [];
   });
+}
+
+/** Says what has gone wrong for a process in the run without faults, if anything. */
+function doubtAbout(name: string, activity: Activity): string | undefined {
+  const { isInCrashLoop, exits, exitCode, hasServed, callError } = activity;
+  if (isInCrashLoop) return loopText(activity);
+  if (exits.length > 0) return `${exits[0]} without any fault`;
+  if (exitCode !== 0) return `${name} has ended with process.exitCode ${exitCode} without any fault`;
+  return hasServed || callError === undefined
+    ? undefined
+    : `every call of ${name} has failed without any fault (${callError})`;
 }

@@ -11,7 +11,7 @@ import { watchRealIo } from './real-io.js';
 import { watchRealRequests } from './real-requests.js';
 import { divertRealWork } from './real-work.js';
 import type { SimProcess } from './sim-process.js';
-import { exitCodeHook } from './sim-process.js';
+import { exitCodeHook, ProcessExit } from './sim-process.js';
 import { fill, fractionOf, intOf, uuidOf } from './virtual-random.js';
 import { delayOf, IMMEDIATE_MS, ticks, timeoutSignal, VirtualTimer, wait } from './virtual-timers.js';
 
@@ -99,6 +99,22 @@ const emit: Virtual = (caller, [event, error], real) => {
 };
 
 let users = 0;
+let exitGuard: 'unneeded' | 'needed' | 'installed' = 'unneeded';
+
+/** Real I/O can wake a process after its search, and its `process.exit` must not end the test runner then. */
+export function guardLateExits(): void {
+  if (exitGuard === 'unneeded') exitGuard = 'needed';
+}
+
+function installExitGuard(): void {
+  exitGuard = 'installed';
+  divert(process, { exit: (caller, [status], real) => (caller.supervisor ? caller.exit(status) : real()) });
+  divert(runInThisContext('process'), {
+    emit: (_caller, [, error]: unknown[], real) => error instanceof ProcessExit || real(),
+  });
+  // These two functions stay.
+  restores.length = 0;
+}
 
 /** Replaces the globals while `work` runs. Several calls may overlap, and the last one that ends restores them. */
 export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> {
@@ -108,6 +124,7 @@ export async function withVirtualGlobals<T>(work: () => Promise<T>): Promise<T> 
   } finally {
     if (--users === 0) {
       for (const restore of restores.splice(0).reverse()) restore();
+      if (exitGuard === 'needed') installExitGuard();
       syncBuiltinESMExports();
     }
   }

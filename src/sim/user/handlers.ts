@@ -1,5 +1,5 @@
 /** Calls that enter a service from outside, through an exposed function or through the service's client. They run as code of that service. */
-import { types } from 'node:util';
+import { inspect, types } from 'node:util';
 import { madeClient } from '../../client/calls/diagnostics.js';
 import type { KeelClient } from '../../client/index.js';
 import { Election, GrpcCode, KeelError, Mutex } from '../../client/index.js';
@@ -63,6 +63,11 @@ export function exposeIn(process: SimProcess, exposed: Exposed): ProcessContext[
         );
       const { service, handler } = String(exposed[index]?.handler) === String(given) ? exposed[index]! : first;
       const result = service.start(async () => await handler(...(args as never)));
+      const { activity } = service;
+      result.then(
+        () => (activity.hasServed = true),
+        (error) => (activity.callError = error?.message ?? inspect(error)),
+      );
       // `process.exit` throws, and a framework would make a response of that.
       const unlessExited = result.finally(() => service.life.alive || new Promise(() => {}));
       return untilCrash(caller, service, unlessExited as Promise<never>);

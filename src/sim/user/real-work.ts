@@ -5,6 +5,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import type fs from 'node:fs';
 import { types } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import type { Virtual } from './divert.js';
 import { divert, diverted, noting } from './divert.js';
 import type { SimProcess } from './sim-process.js';
@@ -86,7 +87,7 @@ const FILES: Record<string, Virtual> = {
     return fileRequest(caller, args, real, self);
   },
   openFileHandle(caller, _args, real) {
-    const isModule = stackLines().some((line) => line.startsWith('node:internal/modules/esm/load:'));
+    const isModule = isInLoader('load');
     const opened = real() as Promise<fs.promises.FileHandle>;
     opened.then((handle) => (isModule ? moduleFiles.add(handle.fd) : caller.fileHandles.add(handle)), ignore);
     return promised(caller, opened, isModule ? 'direct' : 'own');
@@ -100,6 +101,7 @@ const closeHandle: Virtual = (caller, _args, real, handle: fs.promises.FileHandl
 };
 
 const load: Virtual = (caller, _args, real) => promised(caller, real(), 'direct');
+/** All work of crypto is a job. From Node 26 on, so are the reads and writes of whole files. */
 const runJob: Virtual = (caller, _args, real, job) => started(caller, real, job, 'ondone', 'own');
 
 export function divertRealWork(): void {
@@ -109,27 +111,40 @@ export function divertRealWork(): void {
   divert(binding.FileHandle.prototype, { close: closeHandle });
   divert(Reflect.get(globalThis, 'WebAssembly') ?? {}, { compile: load, instantiate: load });
   divert(Blob.prototype, { arrayBuffer: load, bytes: load, text: load });
-  divertVitestImports();
+  divertRemoteImports();
 }
 
-/** Under Vitest, `import()` fetches the module from another process, and keeps its name in this set meanwhile. */
-function divertVitestImports(): void {
-  const ends = new Map<string, (deliver: () => void) => void>();
+/** Awaits an `import()` that gets its module from another process or thread. */
+function divertRemoteImports(): void {
+  const ends = new Map<unknown, (deliver: () => void) => void>();
+  const begin = (caller: SimProcess, key: unknown) =>
+    ends.has(key) || ends.set(key, caller.work.begin(caller, 'direct'));
+  const end = (key: unknown): void => {
+    ends.get(key)?.(ignore);
+    ends.delete(key);
+  };
+  // Vitest keeps the name of the module in this set meanwhile.
   divert(Reflect.get(globalThis, '__vitest_worker__')?.resolvingModules ?? {}, {
-    add: noting((caller, _, [id]) => ends.has(id) || ends.set(id, caller.work.begin(caller, 'direct'))),
-    delete: noting((_caller, _, [id]) => {
-      ends.get(id)?.(ignore);
-      ends.delete(id);
-    }),
+    add: noting((caller, _, [id]) => begin(caller, id)),
+    delete: noting((_caller, _, [id]) => end(id)),
   });
+  // Node keeps the thread of a loader such as tsx referenced meanwhile.
+  divert(Worker.prototype, {
+    ref: noting((caller, worker) => isInLoader('hooks') && begin(caller, worker)),
+    unref: noting((_caller, worker) => end(worker)),
+  });
+}
+
+function isInLoader(file: 'load' | 'hooks'): boolean {
+  return stackLines().some((line) => line.startsWith(`node:internal/modules/esm/${file}:`));
 }
 
 /** Takes over a native object that Node has just made, if that object does work in the thread pool. */
 export function adoptResource(type: string, resource: object): void {
   const native = resource as Native;
   if (type === 'ZLIB') adoptZlib(native);
+  else if (/REQ/.test(type) && native.run) native.run = diverted(native.run, runJob);
   else if (type === 'FSREQCALLBACK') adoptFileRequest(native);
-  else if (type.endsWith('REQUEST') && native.run) native.run = diverted(native.run, runJob);
   else if (type === 'DIRHANDLE')
     for (const name of ['read', 'close']) native[name] = diverted(native[name]!, fileRequest);
 }

@@ -4,6 +4,7 @@ import { ClientStage } from '../stage/client-stage.js';
 import type { Activities } from './activity.js';
 import { Activity, crashLoopsIn } from './activity.js';
 import type { ProcessContext, Schedule, Simulation } from './api.js';
+import { guardLateExits } from './globals.js';
 import type { Exposed } from './handlers.js';
 import { exposeIn } from './handlers.js';
 import type { Struck } from './injector.js';
@@ -66,6 +67,7 @@ class Run {
   readonly #processes: SimProcess[] = [];
   /** The names of the processes whose function has not ended. */
   readonly #unfinished = new Set<string>();
+  #isEndless = false;
   #turns = 0;
   #turnsMs = 0;
 
@@ -106,14 +108,9 @@ class Run {
     const hasFailedByRealWait = Boolean(realWait) && 'value' in result && !allowRealWaits;
     if (realWait && 'error' in result) warnings.push(realWait);
     else if (realWait && hasFailedByRealWait) result = { error: new Error(realWait) };
-    const loops = this.#isCalm ? crashLoopsIn(this.#activities) : [];
-    if ('error' in result) warnings.push(...loops);
-    else if (rejectsCrashLoops && loops.length > 0 && loops.length === this.#activities.size)
-      result = {
-        error: new Error(
-          `every process is in a crash loop, so nothing was tested: ${loops[0]}. Log the error that leads there`,
-        ),
-      };
+    const crashLoop = this.#crashLoop();
+    if (crashLoop && rejectsCrashLoops && ('value' in result || this.#isEndless)) result = { error: crashLoop };
+    else if (this.#isCalm) warnings.push(...crashLoopsIn(this.#activities));
     await this.#end();
     const { struck, targets, waits } = this.#injector;
     const { traceHash } = stage.cluster.engine;
@@ -132,7 +129,16 @@ class Run {
     };
   }
 
+  #crashLoop(): Error | undefined {
+    const loops = this.#isCalm ? crashLoopsIn(this.#activities) : [];
+    if (loops.length === 0 || loops.length < this.#activities.size) return undefined;
+    return new Error(
+      `every process is in a crash loop: ${loops[0]}. Log the error that leads there, and write what a service needs before you start it`,
+    );
+  }
+
   async #end(): Promise<void> {
+    if (this.#processes.some(({ realIo, realWaits }) => realIo.size + realWaits.length > 0)) guardLateExits();
     const survivors = this.#processes.filter(({ life }) => life.alive);
     for (const { life } of survivors) life.end();
     await this.#work.close(survivors);
@@ -215,6 +221,7 @@ class Run {
       ? TURN_MS.duringFault
       : TURN_MS.usual;
     if (Math.max(nowMs, this.#turnsMs) < this.#options.timeLimitMs + faultsMs) return;
+    this.#isEndless = true;
     const names = [...this.#unfinished].join(', ');
     const caller = this.#processes.find(({ life, callee }) => life.alive && callee?.life.alive === false);
     const died =

@@ -53,6 +53,9 @@ export interface Supervisor {
   finish(): void;
 }
 
+/** Stops the code that has called `process.exit`. */
+export class ProcessExit extends Error {}
+
 export const RESTART_MS = 1000;
 
 export function wireKey(path: string, request: Buffer | null): string {
@@ -205,7 +208,7 @@ export class SimProcess {
     claimExitCode();
     this.noteProgress();
     const status = Number(code ?? this.exitCode);
-    const error = new Error(`${this.name} has called process.exit(${status}) at ${userLine()}`);
+    const error = new ProcessExit(`${this.name} has called process.exit(${status}) at ${userLine()}`);
     if (this.supervisor === null) this.fail(error);
     else if (this.life.alive) {
       this.#stage.recorder?.fault(error.message);

@@ -32,3 +32,14 @@ test('Temporal.Now tells the same virtual time as Date', needs('node-26'), () =>
     return [Temporal.Now.instant(), ...zoned].map(({ epochMilliseconds }) => epochMilliseconds - Date.now());`;
   expect(simulateOn('node-26', body)).toEqual([0, 0, 0]);
 });
+
+test('import() through a loader takes no virtual time on Node 20', needs('node-20'), () => {
+  const loader =
+    'export const load = (url, context, next) => new Promise((go) => setTimeout(go, 100)).then(() => next(url))';
+  const body = `
+    process.getBuiltinModule('node:module').register('data:text/javascript,${loader}');
+    const before = Date.now();
+    await import('data:text/javascript,');
+    return Date.now() - before;`;
+  expect(simulateOn('node-20', body)).toBe(0);
+});

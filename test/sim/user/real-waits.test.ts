@@ -7,10 +7,12 @@ import http2 from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { simulate } from '../../../src/sim/index.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { messageOf } from '../support/outcomes.js';
 
 const server = createServer((_, response) => response.end('ok'));
@@ -93,4 +95,16 @@ test('a stand-in for fetch is real only if it passes the request on', async () =
   vi.stubGlobal('fetch', (url: string) => sleep(url === 'slow' ? 60_000 : 1).then(() => realFetch(url)));
   await runService(() => fetch('slow'));
   expect(await messageOf(runService(() => fetch(urlOf(server))))).toContain('for a real response');
+});
+
+test('a process that a real timer wakes after its run cannot end the test runner', async () => {
+  const program = `
+    import { simulate } from '${pathToFileURL(REPO_ROOT)}/dist/sim/index.js';
+    const copied = setTimeout;
+    let isOver = false;
+    const poll = () => (isOver ? process.exit(3) : void copied(poll, 10));
+    await simulate((sim) => sim.process('a', poll), undefined, { allowRealWaits: true });
+    isOver = true;
+    process.once('beforeExit', () => console.log('alive'));`;
+  expect((await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])).stdout).toBe('alive\n');
 });

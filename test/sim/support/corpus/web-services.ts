@@ -73,7 +73,9 @@ export const expressSignUp: Program = (dir) => {
             );
           },
         );
-        return () => inject(app, { method: 'POST', url: '/users', payload: { password: 'secret' } });
+        const post = () => inject(app, { method: 'POST', url: '/users', payload: { password: 'secret' } });
+        // A stale write does harm only if another replica still has users to add.
+        return () => post().then(post).then(post);
       });
       await sim.heal();
       assert(((await sim.client.json<string[]>().get('users')) ?? []).length >= stored, 'a user is lost');
