@@ -79,15 +79,9 @@ test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', n
 
   const saved = await runKeelutl(['snapshot', 'save', join(cluster.dir, 'saved.db'), '--data-dir', dataDir]);
   expect(saved).toMatchObject({ code: 0, err: expect.stringContaining('has diverged from the majority') });
-  const rescued = await runKeelutl([
-    'snapshot',
-    'save',
-    join(cluster.dir, 'rescued.db'),
-    '--data-dir',
-    dataDir,
-    '--skip-damaged',
-  ]);
-  expect(rescued.out).toContain('Cannot tell whether the keys are right');
+  const rescue = async (file: string) =>
+    (await runKeelutl(['snapshot', 'save', join(cluster.dir, file), '--data-dir', dataDir, '--skip-damaged'])).out;
+  expect(await rescue('rescued.db')).toContain('Cannot tell whether the keys are right');
 
   const logged = member.log().length;
   member.spec.flags.push('--force-new-cluster');
@@ -102,6 +96,11 @@ test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', n
   expect((await fetch(`http://${endpoint}/health`)).status).toBe(503);
   expect(member.log()).toContain('keelctl alarm disarm');
   expect(member.log().slice(logged)).not.toContain('restart it');
+
+  await cluster.stop('m1');
+  expect(await rescue('forced.db')).toContain('Cannot tell whether the keys are right');
+  member.start();
+  await until(async () => (await etcdctl('get', 'k')).code === 0, 'the member serves again');
 
   await etcdctl('alarm', 'disarm');
   expect(await etcdctl('put', 'k', 'v')).toMatchObject({ code: 0 });

@@ -1,11 +1,12 @@
 import { basename, dirname } from 'node:path';
 import type { RealEnv } from '../../base/env/real-env.js';
 import type { OnDamage } from '../../base/leveldb/manifest.js';
+import { AlarmMember, AlarmType } from '../../base/wire/index.js';
 import { logFolder, markFile, readCheckpointBlocks, readNote } from '../../store/embed/offline.js';
 import type { Salvage } from '../../store/mvcc/index.js';
 import { salvage } from '../../store/mvcc/index.js';
-import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
-import { BackendError, checkedCounters, readOnlyStore } from '../../store/storage/backend/index.js';
+import type { ReadOnlyStore, StoredRows } from '../../store/storage/backend/index.js';
+import { BackendError, Bucket, checkedCounters, readOnlyStore } from '../../store/storage/backend/index.js';
 import { provenLastIndex } from '../../store/storage/wal/index.js';
 import type { Context } from '../common/context.js';
 import { log } from './log.js';
@@ -13,7 +14,7 @@ import { withStoredRows } from './read-store.js';
 
 const CANNOT_TELL_ROWS =
   'Cannot tell all that is lost: a part of the store cannot be read, so any key, lease, user or role may be missing or outdated';
-const CANNOT_TELL_KEYS = 'Cannot tell whether the keys are right: this member has diverged from the majority';
+const CANNOT_TELL_KEYS = 'Cannot tell whether the keys are right';
 
 /**
  * Gives `work` what is intact in a damaged store, and then prints what is lost (`snapshot save --skip-damaged`). The store's own counters
@@ -51,9 +52,17 @@ export function withSalvagedStore(
     // The count proves nothing here, since a file that is lost may have replaced rows, or deleted as many as it has added.
     if (hasUnreadRows || missing < 0) lines.push(CANNOT_TELL_ROWS);
     if (counted !== null) lines.push(...lossesAtEnd(env, dataDir, index, saved.lastRevision));
-    if (readNote(env.disk, dataDir, 'state.diverged') !== null) lines.push(CANNOT_TELL_KEYS);
+    if (readNote(env.disk, dataDir, 'state.diverged') !== null)
+      lines.push(`${CANNOT_TELL_KEYS}: this member has diverged from the majority`);
+    else if (hasCorruptAlarm(saved.rows)) lines.push(`${CANNOT_TELL_KEYS}: the alarm CORRUPT is raised`);
     io.out(lines.length === 0 ? 'Nothing was lost\n' : `${lines.join('\n')}\n`);
   });
+}
+
+/** The key of an alarm's row is the byte of its bucket, followed by the alarm. */
+function hasCorruptAlarm(rows: StoredRows): boolean {
+  const alarms = [...rows(Buffer.of(Bucket.alarm), Buffer.of(Bucket.alarm + 1))];
+  return alarms.some(([key]) => AlarmMember.decode(key.subarray(1)).alarm === AlarmType.CORRUPT);
 }
 
 /** Compares the store's applied index with the end of the WAL. */
