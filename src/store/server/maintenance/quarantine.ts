@@ -16,6 +16,7 @@ const LOG_EVERY_MS = 60_000;
 const WAYS_OUT = {
   restart:
     'restart it without --on-disk-damage=stop to rebuild its state, or replace it as "Members disagree" in the troubleshooting page says',
+  again: 'it was rebuilt within the last hour, so replace it as "Members disagree" in the troubleshooting page says',
   wait: 'it stops to be rebuilt once the other voters have a quorum without it, so start the members that are down',
   replace:
     'the other of two voters has no quorum without it, so remove this member while it still runs, and add it again',
@@ -167,13 +168,14 @@ export class Quarantine {
   }
 
   #explain(now: number): void {
-    const { log, raft } = this.#parts;
+    const { config, log, raft } = this.#parts;
     this.#logAt = now + LOG_EVERY_MS;
     if (this.#reason === '') {
       return log.warn('state has differed from the majority; serving no client until a majority has the same hash');
     }
     const isOneOfTwo = raft.confState.voters.length === 2 && !raft.isLearner;
-    const wayOut = isOneOfTwo ? 'replace' : this.#askAt === null ? 'restart' : 'wait';
+    const withoutRebuild = config.onDiskDamage === 'stop' ? 'restart' : 'again';
+    const wayOut = isOneOfTwo ? 'replace' : this.#askAt === null ? withoutRebuild : 'wait';
     const text = `state differs from the majority; this member rejects all clients, but goes on voting: ${WAYS_OUT[wayOut]}`;
     log.error(text, { majority: this.#sound.map(hex) });
   }

@@ -166,6 +166,9 @@ describe('a diverged member', () => {
     expect(harness.failures).toHaveLength(1);
     expect(node.member?.isDiverged).toBe(true);
     expect(alarmsOf(node)).toEqual([]);
+    const advice = harness.linesOf(node).findLast(({ msg }) => msg.includes('rejects all clients'))?.msg;
+    expect(advice).toContain('replace it');
+    expect(advice).not.toContain('restart it');
   });
 
   test('is verified after its rebuild although no client writes', () => {
