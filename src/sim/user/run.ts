@@ -220,7 +220,8 @@ class Run {
     this.#turnsMs += this.#injector.struck.some(({ endMs }) => endMs > nowMs && !this.#stage.isHealed)
       ? TURN_MS.duringFault
       : TURN_MS.usual;
-    if (Math.max(nowMs, this.#turnsMs) < this.#options.timeLimitMs + faultsMs) return;
+    const limitMs = this.#options.timeLimitMs * (this.#work.hasReleasedLost ? 2 : 1) + faultsMs;
+    if (Math.max(nowMs, this.#turnsMs) < limitMs || this.#work.releaseLost()) return;
     this.#isEndless = true;
     const names = [...this.#unfinished].join(', ');
     const caller = this.#processes.find(({ life, callee }) => life.alive && callee?.life.alive === false);

@@ -40,6 +40,8 @@ export class WorkQueue {
   readonly #undelivered = new Set<Work>();
   #onIdle: (() => void) | undefined;
   #isOver = false;
+  /** Whether the processes that have crashed get their results too. */
+  hasReleasedLost = false;
   /** The position in its chain of the result that this turn delivers, or 0 in any other turn. */
   #depth = 0;
 
@@ -71,7 +73,8 @@ export class WorkQueue {
       this.#deliver(work);
     };
     this.#undelivered.add(work);
-    if (work.delivery === 'own') work.owner.steps.set(delayMs, event);
+    const isReleased = this.hasReleasedLost && !work.owner.life.alive;
+    if (work.delivery === 'own' && !isReleased) work.owner.steps.set(delayMs, event);
     else void this.#stage.sleep(delayMs).then(event);
   }
 
@@ -82,6 +85,19 @@ export class WorkQueue {
     } catch (error) {
       work.owner.fail(error);
     }
+  }
+
+  /**
+   * The last resort of a run that does not end. A crash loses the results of its process, but the living may wait for them through a
+   * promise or a stream that they share with it.
+   * @returns whether there are such results, which are now delivered
+   */
+  releaseLost(): boolean {
+    const lost = [...this.#undelivered].filter(({ owner, delivery }) => delivery === 'own' && !owner.life.alive);
+    if (this.hasReleasedLost || lost.length === 0) return false;
+    this.hasReleasedLost = true;
+    for (const work of lost) this.#schedule(work);
+    return true;
   }
 
   /** Returns whether this turn has delivered a result. */

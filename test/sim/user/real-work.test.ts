@@ -154,3 +154,22 @@ test(
     expect(await messageOf(simulate(program))).toMatch(/a still waits .*real-work.test.ts:\d+.*30 real seconds/);
   },
 );
+
+test.each([
+  ['a promise', () => readFile(file)],
+  ['a queue of writes', () => appendFile(join(dir, 'log'), 'a').then(() => appendFile(join(dir, 'log'), 'b'))],
+])('a run ends although a process has crashed while the others share %s of it', async (_name, work) => {
+  const run = async (sim: Simulation) => {
+    let shared: Promise<unknown> | undefined;
+    await sim.process('a', async ({ client }) => {
+      await (shared ??= work());
+      await client.put('done', 'yes');
+    });
+  };
+  const { struck } = await simulate(
+    run,
+    { faults: [{ kind: 'crash', process: 'a', step: 1 }] },
+    { timeLimitMs: 10_000 },
+  );
+  expect(struck).toHaveLength(1);
+});
