@@ -37,3 +37,15 @@ test('a watch without a reachable member logs the reason and keeps waiting', asy
   expect(err).toMatch(/^\{"level":"warn",.*connect ECONNREFUSED 127.0.0.1:1"\}\n$/);
   expect(code).toBe(128);
 });
+
+test.each([
+  ['lock name ./report --json', true],
+  ['lock name ./report today --json=true', true],
+  ['--json lock name ./report', false],
+  ['lock name --json ./report', false],
+  ['lock name -- ./report --json', false],
+  ['lock name sh --json -- -c true', false],
+])('"%s" is rejected only if its command would lose the flag', async (line, isRejected) => {
+  const { err } = await runKeelctl({ args: ['--endpoints=localhost', ...line.split(' ')] });
+  expect(err).toContain(isRejected ? 'unknown flag: --json' : 'has no port');
+});

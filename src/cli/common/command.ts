@@ -29,6 +29,8 @@ export interface Command {
   readonly hidesFlags?: boolean;
   /** Whether `run` asks for the password itself, because standard input or output carries its data. */
   readonly asksPassword?: boolean;
+  /** The index of the argument that names a program which this command runs. */
+  readonly programAt?: number;
   readonly commands?: readonly Command[];
   /** The same commands under the titles that help gives them. */
   readonly groups?: Readonly<Record<string, readonly Command[]>>;

@@ -113,20 +113,24 @@ export class Flags {
   /**
    * Parses flags as pflag does: anywhere among the arguments, as `--f=v`, `--f v`, `-f v`, `-fv`, `-f=v`, or without a value
    * for booleans. Everything after `--` is an argument.
+   * @param programAt the index of the argument that names a program to run
    * @returns the arguments, and the number of them before `--` (or -1)
    * @throws FlagError, HelpRequested
    */
-  parse(args: readonly string[]): { args: string[]; dash: number } {
-    const parsed = this.#parse(args);
+  parse(args: readonly string[], programAt = Infinity): { args: string[]; dash: number } {
+    const parsed = this.#parse(args, args.includes('--') ? Infinity : programAt);
     if (this.#help) throw new HelpRequested();
     return parsed;
   }
 
-  #parse(args: readonly string[]): { args: string[]; dash: number } {
+  #parse(args: readonly string[], programAt: number): { args: string[]; dash: number } {
     const rest: string[] = [];
     for (let i = 0; i < args.length; i++) {
       const arg = args[i]!;
       if (arg === '--') return { args: [...rest, ...args.slice(i + 1)], dash: rest.length };
+      // etcdctl lacks this flag, so it never takes it away from the program.
+      if (rest.length > programAt && cut(arg)[0] === '--json')
+        throw new FlagError('unknown flag: --json', 'To give a command its own flags, put -- before it.');
       if (arg.startsWith('--')) i = this.#long(args, i);
       else if (arg.startsWith('-') && arg !== '-') i = this.#shorts(args, i);
       else rest.push(arg);

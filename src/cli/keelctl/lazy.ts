@@ -32,6 +32,7 @@ export const LOCK: Command = {
   name: 'lock',
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
   short: 'Acquires a named lock',
+  programAt: 1,
   flags: [flag('ttl', 'int', '10', 'timeout for session')],
   run: lazy(async () => (await import('./lease/lock.js')).runLock),
 };

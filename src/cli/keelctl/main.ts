@@ -20,7 +20,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   const flags = new Flags(allFlags(path));
   let parsed: { args: string[]; dash: number };
   try {
-    parsed = flags.parse(found.rest);
+    parsed = flags.parse(found.rest, leafOf(path).programAt);
   } catch (err) {
     return usageProblem(err, path, io);
   }
