@@ -190,3 +190,18 @@ test('a file beyond the limit of its format is refused', extended, async () => {
   await expect(read(`{${`"a":"${mib}",\n`.repeat(64)}}`)).rejects.toThrow('JSON document may have at most 64 MiB');
   await expect(read(`{"key":"${mib.repeat(64)}`)).rejects.toThrow('line may have at most 64 MiB');
 });
+
+test.each([
+  ['404: Not Found', 'yaml'],
+  ['400: Invalid request\n', 'yaml'],
+  ['error code: 502', 'yaml'],
+  ['{"message": "Forbidden"}', 'json'],
+] as const)('the HTTP error %j is imported only with --format', async (text, format) => {
+  await expect(read(text)).rejects.toThrow(new RegExp(`failed download.*--format ${format}`));
+  expect(await read(text, { format })).toHaveLength(1);
+});
+
+test.each(['a: b', '443: https', '404: /errors/404.html', 'message: hello', '404: Not Found\n410: Gone'])(
+  '%j is not taken for an HTTP error',
+  async (text) => expect(await read(text)).toHaveLength(text.split('\n').length),
+);

@@ -1,5 +1,6 @@
 import type { Entry } from './entry.js';
 import { InputError } from './entry.js';
+import { isHttpError } from './http-error.js';
 import { consulEntries, etcdctlEntries, formatOf, lineEntry, mapEntries, recordEntry } from './json.js';
 import type { JsonNode } from './json-tree.js';
 import { parseJson } from './json-tree.js';
@@ -103,7 +104,14 @@ export class FileReader {
         this.#format === 'yaml'
           ? (await import('./yaml.js')).yamlEntries(source, { isGuessed: format === null })
           : jsonEntries(this.#parse(source), format, onWarning);
-      for (const entry of entries) onEntry(entry);
+      const firstTwo: Entry[] = [];
+      for (const entry of entries) {
+        if (firstTwo.length < 2) firstTwo.push(entry);
+        onEntry(entry);
+      }
+      const [only, another] = firstTwo;
+      if (format === null && only !== undefined && another === undefined && isHttpError(only))
+        throw new InputError(only.line, 'this is the error message of a failed download', this.#format ?? 'json');
     } catch (err) {
       if (
         err instanceof InputError &&
