@@ -3,6 +3,8 @@ import type { Node } from './api-types.js';
 
 /** Label of each such node: `sim` or `process`. */
 export const RUNTIME_LABEL = 'node.keel/runtime';
+/** A Node that somebody else has created is simulated while this label is `true`. */
+export const SIMULATE_LABEL = 'node.keel/simulate';
 /** Annotation with the URL of the API server in whose process the node runs, `https://10.0.0.5:6443`. */
 export const NODE_SERVER = 'node.keel/server';
 /** Provisioner of the volumes that are directories of such nodes. */

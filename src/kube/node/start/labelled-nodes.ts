@@ -1,5 +1,6 @@
 /** Simulates the Nodes that others create with a label, for as long as they have it. */
 import type { Node } from '../../api/api-types.js';
+import { SIMULATE_LABEL } from '../../api/own-nodes.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { keyOf, ListWatchInformer, NODES } from '../../kit/index.js';
 import { Kubelet } from '../kubelet/kubelet.js';
@@ -8,7 +9,7 @@ import { SimRuntime } from '../sim/sim-runtime.js';
 import type { RunningNodes, SimNodesOptions } from './sim-nodes.js';
 import { simFacts } from './sim-nodes.js';
 
-const SELECTOR = 'node.keel/simulate=true';
+const SELECTOR = `${SIMULATE_LABEL}=true`;
 /** Addresses for nodes without one, and for pods that their node's range has no room for. Never routed (RFC 2544). */
 const SPARE_RANGE = '198.18.0.0/15';
 
