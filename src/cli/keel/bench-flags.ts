@@ -48,7 +48,7 @@ const TARGET_FLAGS = [
 ];
 const PUTS_FLAGS = [
   textFlag('value-size', 'SIZE', 'of each value: 256, 4KiB, 1MiB. Default 256'),
-  textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after 2s to warm up'),
+  textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after a warm-up'),
   textFlag('keys', 'N', 'keys that are overwritten in turn. Default 10000'),
   textFlag('connections', 'N', 'shared by the clients. Default: one for 20 clients, equally many for each endpoint'),
   boolFlag('sweep', 'find the highest rate within --p99. --duration is then that of each step. Default 4.5s'),

@@ -42,6 +42,7 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
   for (const step of cleanUp) await step().catch(fail);
   if (measured !== undefined) print({ ...measured, ...(isPartial && { isPartial }) }, startedAt, options, session);
   if (measured !== undefined || !stop.signal.aborted) for (const error of session.errors) tell(`Error: ${error}`);
+  else tell('The run was interrupted before the measurement, so there are no figures.');
   if (session.errors.length > 0) process.exitCode = 1;
 }
 
@@ -58,7 +59,7 @@ function print(
   const tables = tablesOf(work.rows, result, baseline);
   if (report !== undefined) {
     try {
-      writeFileSync(report, reportOf(work, result, baseline));
+      writeFileSync(report, reportOf(work, result, baseline, options.etcd));
       tell(`The report is in ${report}`);
     } catch (err) {
       errors.push(`--report ${report}: ${(err as Error).message}`);

@@ -114,7 +114,9 @@ describe('the report of keel bench', () => {
     const hasFailures = stores.some(({ seconds }) => seconds.some(({ failed }) => failed > 0));
     expect(await page.evaluate(HAS_LINES)).toEqual(Array(hasFailures ? 5 : 4).fill(true));
     expect(await page.textContent('h1')).toMatch(/^Keel handled \d+ puts\/s .*paused for up to .*; etcd handled .*\.$/);
-    expect(await page.textContent('code')).toMatch(/--duration 4000ms .*--fault pause:leader@0s\+300ms --fault kill/);
+    expect(await page.textContent('code')).toMatch(
+      /--duration 4000ms .*--fault pause:leader@0s\+300ms --fault kill.* --etcd .*etcd$/,
+    );
     for (const { name, figures } of stores) {
       expect(figures.longestPauseMs).toBeGreaterThan(100);
       expect(await page.textContent('ul')).toContain(`${name}: kill follower m`);

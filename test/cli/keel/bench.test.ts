@@ -186,13 +186,15 @@ describe('keel bench', () => {
 
   test('ends at Ctrl-C while its members start, and leaves nothing', async () => {
     const { out, err } = await interrupt([], /starting three members/);
-    expect([out, err]).toEqual(['', expect.stringMatching(/\nStopping\.\n$/)]);
+    expect([out, err]).toEqual(['', expect.stringMatching(/\nStopping\.\n.*there are no figures\.\n$/)]);
     expect(readdirSync(dir)).toEqual([]);
   });
 
   test('prints the figures so far at Ctrl-C, with the fault that still lasts', async () => {
     const flags = ['--json', '--rate=20', '--fault=pause:follower@0s', '--fault=kill:leader@50m'];
-    const { out } = await interrupt(flags, /fault at.* [1-9]\d* puts\/s/s);
+    const { out, err } = await interrupt(flags, /fault at.* [1-9]\d* puts\/s/s);
+    // At this rate, the ten seconds of the warm-up would have only 200 puts.
+    expect(Number(/warmed up with ([\d,]+) puts in [\d.]+ s/.exec(err)![1]!.replace(',', ''))).toBeGreaterThan(200);
     const { isPartial, errors, stores } = JSON.parse(out);
     expect([isPartial, errors]).toEqual([true, [expect.stringContaining('interrupted')]]);
     const { figures, seconds, faults } = stores[0];

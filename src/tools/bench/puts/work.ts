@@ -12,6 +12,8 @@ import { PutGenerator } from './generator.js';
 import { Failures } from './tally.js';
 
 const WARM_UP_MS = 2000;
+/** V8 optimizes code after a number of calls, which a low rate would not reach in those seconds. */
+const PACED_WARM_UP = { puts: 20_000, msMax: 10_000 };
 const SLICE_MS = 800;
 /** A comparison of a very short or very long duration changes the length of its slices instead of their number. */
 const SLICES = { min: 4, max: 100 };
@@ -74,13 +76,23 @@ export class PutsRun implements Run {
   async warmUp(): Promise<void> {
     const generator = this.#generator;
     await generator.pool.opened();
-    const durationMs = Math.min(WARM_UP_MS, this.#load.durationMs);
-    const putsMax = Math.floor(generator.allowance.puts / 4);
-    this.warmRate = rateOf(await generator.send({ durationMs, rate: this.#load.rate, putsMax }));
+    const began = performance.now();
+    this.warmRate = rateOf(await generator.send(this.#warmUpBurst()));
+    const seconds = (performance.now() - began) / 1000;
+    this.#site.tell(`warmed up with ${whole(generator.sent)} puts in ${seconds.toFixed(1)} s.`);
     if (generator.failures.count > 0)
       this.#site.fail(`puts failed during the warm-up: ${causesOf(generator.failures)}`);
     generator.failures = new Failures();
     generator.cutShortBy = null;
+  }
+
+  /** A running cluster may have other clients, so it never gets more than the rate. */
+  #warmUpBurst(): Burst {
+    const { rate, durationMs } = this.#load;
+    const putsMax = Math.floor(this.#generator.allowance.puts / 4);
+    if (!Number.isFinite(rate) || this.#site.members === undefined)
+      return { durationMs: Math.min(WARM_UP_MS, durationMs), rate, putsMax };
+    return { durationMs: PACED_WARM_UP.msMax, rate: Infinity, putsMax: Math.min(PACED_WARM_UP.puts, putsMax) };
   }
 
   async slice(slices: number): Promise<Slice[]> {

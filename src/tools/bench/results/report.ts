@@ -1,4 +1,5 @@
 import { readPageFile } from '../../../base/release/page-file.js';
+import { shellWord } from '../../../base/util/text/shell-word.js';
 import { millis, whole } from '../text.js';
 import type { Work } from '../work.js';
 import type { ReportData, Result, StoreResult } from './result.js';
@@ -6,12 +7,13 @@ import { flagsOf } from './settings.js';
 import { reportTablesOf } from './tables.js';
 
 /** @returns a page that needs no other file. src/ui/bench/ draws it from the data inside. */
-export function reportOf(work: Work, result: Result, baseline: Result | null): string {
+export function reportOf(work: Work, result: Result, baseline: Result | null, etcd?: string): string {
   const [script, style] = ['bench.js', 'bench.css'].map(readPageFile);
   if (!script || !style) throw new Error('the report is not built; "npm run build" does');
   const tables = reportTablesOf(work.rows, result, baseline);
   const summary = summaryOf(work, result);
-  const page: ReportData = { summary, flags: flagsOf(result.settings), result, baseline, tables };
+  const flags = flagsOf(result.settings) + (etcd === undefined ? '' : ` --etcd ${shellWord(etcd)}`);
+  const page: ReportData = { summary, flags, result, baseline, tables };
   // The text of a server's error could otherwise close the script element.
   const data = JSON.stringify(page).replaceAll('<', '\\u003c');
   return `<!doctype html>
