@@ -78,7 +78,10 @@ test('the commands of the README do what it says', { ...needs('kubectl'), ...TIM
     'node dist/cli/keelctl.js get /app/greeting': { prints: ['hello'] },
     'node dist/cli/keelctl.js history /app/greeting': { prints: ['revision ... created /app/greeting'] },
     'node dist/cli/keelctl.js member list': { prints: ['..., started, infra3, ...'] },
-    'npm run test:faults': { runs: (line) => `${line} -- --seed 1 --runs 1`, prints: ['PASSED: 9 runs ...'] },
+    'npm run test:faults': {
+      runs: (line) => `${line} -- --seed 1 --runs 1`,
+      prints: ['PASSED: 1 runs of whole clusters ... simulated time ... Nor did 8 runs ...'],
+    },
     [PLANT]: { runs: onOneCore, prints: ['the watch of ... gets a wrong response'] },
     'node dist/cli/keel.js bench': {
       runs: (line) => `${line} --duration 300ms --clients 4`,

@@ -88,10 +88,15 @@ describe('npm run test:faults', { ...extended, timeout: 600_000 }, () => {
     expect(output).toContain('FAILED: a diverged member does harm');
   });
 
+  test('prints a command that replays a planted bug', () => {
+    const output = suite('planted --only live-watch-includes-end --cores 1 --cpu-seconds 300 --explain');
+    const [, flags] = /npm run test:faults -- (.*)/.exec(output)!;
+    expect(suite(`faults ${flags}`, 1)).toMatch(/the watch of ".*" up to ".*"/);
+  });
+
   test.each([
     ['commit-of-earlier-term', /commits entry \d+ of term \d+ by counting replicas.*becomes leader/s],
     ['vote-forgotten-by-server', /voted for .* but restarts with a vote for nobody/],
-    ['live-watch-includes-end', /the watch of ".*" up to ".*"/],
     ['deleted-crd-leaves-dependents', /No dependent outlives its owner.*deletes CustomResource.*--only controllers/s],
   ])('finds the planted bug %s, and says what is wrong', (name, words) => {
     // Shrinking a whole cluster takes too long here.

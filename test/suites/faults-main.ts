@@ -6,9 +6,12 @@ import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
 import { DIVERGENCE_MUTANTS } from '../../src/sim/selftest/mutants/divergence.js';
 import { mutantNamed } from '../../src/sim/selftest/mutants/index.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
-import type { LayerOptions } from '../faults/search/layer.js';
+import { hours } from '../../src/sim/selftest/runner/coverage.js';
+import type { Counts, LayerOptions } from '../faults/search/layer.js';
 import type { LayerName } from '../faults/search/layers.js';
 import { LAYER_NAMES, LAYERS } from '../faults/search/layers.js';
+import { withPlanted } from '../faults/search/plant.js';
+import { PLANTED_BUGS } from '../faults/search/planted-bugs.js';
 import { SearchPool } from '../faults/search/pool.js';
 import { positive, suiteArgs } from './suite-args.js';
 
@@ -16,7 +19,7 @@ import { positive, suiteArgs } from './suite-args.js';
 const DEFAULT_CORES_MAX = 8;
 const PROGRESS_MS = 5000;
 
-const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--cores N] [--only A,B] [--kinds A,B] [--mutant NAME] [--plain]
+const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--cores N] [--only A,B] [--kinds A,B] [--mutant NAME] [--plain] [--planted NAME]
 
   --seconds N     time to search; default 60, or no limit with --runs
   --runs N        number of runs of each layer
@@ -26,6 +29,7 @@ const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S]
   --kinds A,B     run only the layer "clusters", with these kinds of faults; default: all
   --mutant NAME   plant a known bug, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
   --plain         with a --mutant of the client: use all programs and faults, not only those that show it soonest
+  --planted NAME  search a copy of the build with this bug of "npm run suite -- planted"
 `;
 
 function parse() {
@@ -39,16 +43,24 @@ function parse() {
     kinds: text,
     mutant: text,
     plain: { type: 'boolean' },
+    planted: text,
   });
+  const bug = Object.values(PLANTED_BUGS)
+    .flat()
+    .find(({ name }) => name === values.planted);
+  if (values.planted !== undefined && bug === undefined)
+    throw new Error(`--planted: test/faults/search/planted-bugs.ts has no ${values.planted}`);
   const limit = (name: string, value?: string): number => (value === undefined ? Infinity : positive(name, value));
   const layerOptions: LayerOptions = {
     kinds: values.kinds?.split(',').map((kind) => faultOf(kind).name) ?? null,
     mutants: values.mutant?.split(',').map((name) => mutantNamed(name).name) ?? [],
     isPlain: values.plain === true,
+    planted: values.planted,
   };
   return {
     layers: chooseLayers(values.only?.split(',') ?? LAYER_NAMES, layerOptions),
     layerOptions,
+    bug,
     seconds: limit('seconds', values.seconds ?? (values.runs === undefined ? '60' : undefined)),
     runs: Math.ceil(limit('runs', values.runs)),
     seed: values.seed === undefined ? randomInt(1e9) : count('--seed', values.seed),
@@ -74,7 +86,15 @@ function chooseLayers(only: readonly string[], { kinds, mutants }: LayerOptions)
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-async function search(options: ReturnType<typeof parse>): Promise<number> {
+function verdictOf(passed: ReadonlyMap<LayerName, Counts>): string {
+  const all = [...passed.values()].reduce((sum, { runs = 0 }) => sum + runs, 0);
+  const { runs = 0, faults, 'simulated seconds': seconds = 0 } = passed.get('clusters') ?? {};
+  if (runs === 0) return `${all} runs broke no rule.`;
+  const clusters = `${runs} runs of whole clusters broke no rule, in ${hours(1000 * seconds)} of simulated time with ${faults} faults.`;
+  return all === runs ? clusters : `${clusters} Nor did ${all - runs} runs of the other layers.`;
+}
+
+async function search(options: ReturnType<typeof parse> & { workerUrl?: URL }): Promise<number> {
   const { layers, seconds, runs, seed, cores } = options;
   const limits = [`${seconds} s`, `${runs} runs of each layer`].filter((limit) => !limit.startsWith('Infinity'));
   print(`Fault tests of ${layers.map((name) => LAYERS[name].title).join(', ')}.`);
@@ -106,11 +126,11 @@ async function search(options: ReturnType<typeof parse>): Promise<number> {
     print(`${failure.report}\n\nFAILED: ${failure.verdict}.`);
     return 1;
   }
-  for (const name of layers) {
-    const counts = Object.entries(pool.passed.get(name) ?? {}).map(([what, number]) => `${number} ${what}`);
+  for (const name of layers.toSorted((a, b) => Number(b === 'clusters') - Number(a === 'clusters'))) {
+    const counts = Object.entries(pool.passed.get(name) ?? {}).map(([what, number]) => `${Math.round(number)} ${what}`);
     print(`  ${LAYERS[name].title.padEnd(22)}${counts.join(', ')}`);
   }
-  print(`\nPASSED: ${layers.reduce((sum, name) => sum + runsOf(name), 0)} runs broke no rule.`);
+  print(`\nPASSED: ${verdictOf(pool.passed)}`);
   return 0;
 }
 
@@ -122,7 +142,8 @@ async function main(): Promise<number> {
     process.stderr.write(`test:faults: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
-  return search(options);
+  const { bug } = options;
+  return bug === undefined ? search(options) : withPlanted(bug, (workerUrl) => search({ ...options, workerUrl }));
 }
 
 process.exitCode = await main();

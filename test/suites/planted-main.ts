@@ -1,16 +1,11 @@
 /** Measures `npm run test:faults`: plants one-line bugs in copies of the build, and times the search for each, see src/sim/README.md. */
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { copyMutated } from '../../src/sim/selftest/mutants/build-copy.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
 import { LAYER_NAMES } from '../faults/search/layers.js';
+import { withPlanted } from '../faults/search/plant.js';
 import type { PlantedBug } from '../faults/search/planted-bugs.js';
 import { PLANTED_BUGS } from '../faults/search/planted-bugs.js';
 import { SearchPool } from '../faults/search/pool.js';
 import { cpuSeconds } from '../faults/search/search-clock.js';
-import { REPO_ROOT } from '../support/programs/binaries.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- planted [--only A,B] [--seed S] [--seeds N] [--cpu-seconds N] [--cores N] [--explain]
@@ -40,31 +35,13 @@ function bugsNamed(name: string): PlantedBug[] {
   return bugs;
 }
 
-/** Fills a folder with a build that has the bug. @returns the search's worker in that build */
-function plant(bug: PlantedBug, copy: string): URL {
-  cpSync(join(REPO_ROOT, 'dist', 'kube'), join(copy, 'dist', 'kube'), {
-    recursive: true,
-    filter: (path) => !/\.(map|ts)$/.test(path),
-  });
-  copyMutated(copy, [bug]);
-  const suites = join(copy, 'dist-suites');
-  for (const folder of ['faults', 'sim', 'store', 'support']) {
-    cpSync(join(REPO_ROOT, 'dist-suites', 'test', folder), join(suites, 'test', folder), { recursive: true });
-  }
-  symlinkSync(join(copy, 'dist'), join(suites, 'src'), 'junction');
-  symlinkSync(join(REPO_ROOT, 'node_modules'), join(suites, 'node_modules'), 'junction');
-  const file = 'test/client/promises.md';
-  cpSync(join(REPO_ROOT, file), join(copy, file));
-  return pathToFileURL(join(suites, 'test/faults/search/worker.js'));
-}
-
 /** @returns whether the search has found the bug */
 async function measure({ name, layer }: PlantedBug, workerUrl: URL, seed: number): Promise<boolean> {
   const began = cpuSeconds();
   const limit = positive('cpu-seconds', values['cpu-seconds']);
   const failure = await new SearchPool({
     layers: layer === undefined ? LAYER_NAMES : [layer],
-    layerOptions: { kinds: null, mutants: [], isPlain: false },
+    layerOptions: { kinds: null, mutants: [], isPlain: false, planted: name },
     seed,
     runs: Number.POSITIVE_INFINITY,
     cores: Math.ceil(positive('cores', values.cores)),
@@ -80,14 +57,10 @@ async function measure({ name, layer }: PlantedBug, workerUrl: URL, seed: number
 
 const results: boolean[] = [];
 for (const bug of values.only.split(',').flatMap(bugsNamed)) {
-  const copy = mkdtempSync(join(tmpdir(), 'keel-planted-'));
-  try {
-    const workerUrl = plant(bug, copy);
+  await withPlanted(bug, async (workerUrl) => {
     for (let i = 0; i < positive('seeds', values.seeds); i++)
       results.push(await measure(bug, workerUrl, count('--seed', values.seed) + i));
-  } finally {
-    rmSync(copy, { recursive: true, force: true });
-  }
+  });
 }
 const found = results.filter(Boolean).length;
 console.log(`${found} of ${results.length} searches found their bug. The suite passes if at least nine in ten do.`);

@@ -1,6 +1,6 @@
 import { AIMED_KINDS } from '../../../src/sim/selftest/faults/aimed.js';
 import { FAULT_KINDS } from '../../../src/sim/selftest/faults/registry.js';
-import type { Shape } from './fault-property.js';
+import type { Finding, Shape } from './fault-property.js';
 import { searchFaults } from './fault-property.js';
 import { describeFinding, explainFinding } from './fault-report.js';
 import type { Layer, RunContext } from './layer.js';
@@ -16,7 +16,10 @@ export const clusters: Layer = (seed, context) => run(seed, seed % 12 === 0 ? 'l
 
 export const scenarios: Layer = (seed, context) => run(seed, 'side', context);
 
-async function run(seed: number, shape: Shape, { kinds, mutants, failed, mayShrink }: RunContext): ReturnType<Layer> {
+async function run(seed: number, shape: Shape, context: RunContext): ReturnType<Layer> {
+  const { kinds, mutants, planted, replay, failed, mayShrink } = context;
+  // `npm run sim` would replay the shrunk run without the planted bug.
+  const withReplay = (found: Finding): Finding => (planted === undefined ? found : { ...found, replay });
   const { passed, finding } = await searchFaults({
     seed,
     shape,
@@ -24,12 +27,14 @@ async function run(seed: number, shape: Shape, { kinds, mutants, failed, mayShri
     mutants,
     mayGoOn: () => false,
     mayShrink,
-    onShrink: (found, tried) => tried === 0 && failed(describeFinding(found)),
+    onShrink: (found, tried) => tried === 0 && failed(describeFinding(withReplay(found))),
   });
-  if (finding === null)
-    return { counts: shape === 'side' ? {} : { faults: passed.faults, operations: passed.operations } };
+  if (finding === null) {
+    const { virtualMs, faults, operations } = passed;
+    return { counts: shape === 'side' ? {} : { 'simulated seconds': virtualMs / 1000, faults, operations } };
+  }
   return {
-    report: await explainFinding(finding, mutants),
+    report: await explainFinding(withReplay(finding), mutants),
     verdict: `a run breaks the rule "${finding.failure.rule}" of src/sim/README.md`,
   };
 }

@@ -32,7 +32,7 @@ export function describeFinding({ scenario: { overrides, steps }, failure, repla
     `${failure.rule}: ${failure.message}`,
     `in a cluster of ${members} (${present.join(', ')})${steps.length === 0 ? ', without any fault' : ':'}`,
     ...steps.map((step) => `  ${describeStep(step)}`),
-    'replay (add --trace for a timeline):',
+    replay.startsWith('npm run sim') ? 'replay (add --trace for a timeline):' : 'replay:',
     `  ${replay}`,
   ].join('\n');
 }

@@ -6,6 +6,8 @@ export interface LayerOptions {
   readonly kinds: readonly FaultKind[] | null;
   readonly mutants: readonly string[];
   readonly isPlain: boolean;
+  /** The name of the bug in planted-bugs.ts that this build has. */
+  readonly planted?: string | undefined;
 }
 
 export interface RunContext extends LayerOptions {

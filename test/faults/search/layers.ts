@@ -74,11 +74,15 @@ export function nextSeed(seed: number): number {
   return (seed + 0x9e37_79b9) % 2 ** 32;
 }
 
-export function replayCommand({ layer, seed, runs }: Batch, { kinds, mutants, isPlain }: LayerOptions): string {
+export function replayCommand(
+  { layer, seed, runs }: Batch,
+  { kinds, mutants, isPlain, planted }: LayerOptions,
+): string {
   return [
     `npm run test:faults -- --only ${layer} --seed ${seed} --runs ${runs}`,
     ...(kinds === null ? [] : [`--kinds ${kinds}`]),
     ...(mutants.length === 0 ? [] : [`--mutant ${mutants}`]),
     ...(isPlain ? ['--plain'] : []),
+    ...(planted === undefined ? [] : [`--planted ${planted}`]),
   ].join(' ');
 }
