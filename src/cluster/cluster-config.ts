@@ -1,4 +1,6 @@
-import { dirname, resolve } from 'node:path';
+import { existsSync, readdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
 import type { Node, ParseError } from 'jsonc-parser';
 import { getNodeValue, parse, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { readText } from '../base/util/files/text-file.js';
@@ -88,9 +90,33 @@ export function dataDirOf(file: string): { dataDir: string; isGuess: boolean } {
   try {
     const root = parse(readText(file), errors, { allowTrailingComma: true });
     const isGuess = errors.length > 0 || Object.keys(root).some((key) => !ROOT_KEYS.includes(key));
-    return { dataDir: resolve(dirname(file), root.dataDir ?? DATA_DIR), isGuess };
+    return { dataDir: dataPath(file, root.dataDir ?? DATA_DIR), isGuess };
   } catch {
     return { dataDir: resolve(dirname(file), DATA_DIR), isGuess: true };
+  }
+}
+
+/** Earlier releases did not expand `~`, so a directory of that name keeps the data that it has. */
+function dataPath(file: string, path: string): string {
+  const literal = resolve(dirname(file), path);
+  const expanded = resolve(dirname(file), withHome(path));
+  return expanded === literal || dataDirsIn(literal).length > 0 ? literal : expanded;
+}
+
+function withHome(path: string): string {
+  return path.replace(/^~(?=$|[/\\])/, homedir);
+}
+
+export function hasData({ dataDir }: Pick<ClusterMember, 'dataDir'>): boolean {
+  return existsSync(join(dataDir, 'member'));
+}
+
+/** Lists the data directories of members among a directory and its entries. */
+export function dataDirsIn(dir: string): string[] {
+  try {
+    return [dir, ...readdirSync(dir).map((name) => join(dir, name))].filter((dataDir) => hasData({ dataDir }));
+  } catch {
+    return []; // The start reports a directory that it cannot use.
   }
 }
 
@@ -108,7 +134,7 @@ export function parseClusterConfig(
   const bad = (where: string, why: string): ClusterConfigError => new ClusterConfigError(`${shown}: ${where}: ${why}`);
   const root = objectAt(json, 'the file', bad);
   onlyKeys(root, ROOT_KEYS, '', bad);
-  const dataDir = resolve(dirname(file), stringAt(root.dataDir ?? DATA_DIR, 'dataDir', bad));
+  const dataDir = dataPath(file, stringAt(root.dataDir ?? DATA_DIR, 'dataDir', bad));
   const common = flagsAt(root.flags ?? {}, 'flags', knownFlags, bad);
   if (!Array.isArray(root.members)) throw bad('members', 'must be a list');
   if (root.members.length === 0) throw bad('members', 'must name at least one member');
@@ -135,7 +161,7 @@ export function parseClusterConfig(
       dataDir:
         fields.dataDir === undefined
           ? resolve(dataDir, name)
-          : resolve(dirname(file), stringAt(fields.dataDir, `${at}.dataDir`, bad)),
+          : dataPath(file, stringAt(fields.dataDir, `${at}.dataDir`, bad)),
       clientUrls,
       peerUrls,
       flags: { ...common, ...flagsAt(fields.flags ?? {}, `${at}.flags`, knownFlags, bad) },
@@ -183,7 +209,8 @@ function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: Ma
     if (!['string', 'number', 'boolean'].includes(typeof setting)) {
       throw bad(where, 'must be a string, a number or a boolean');
     }
-    flags[name] = String(setting);
+    const text = String(setting);
+    flags[name] = /-(dir|file)$/.test(name) && !existsSync(text) ? withHome(text) : text;
   }
   return flags;
 }

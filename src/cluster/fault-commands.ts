@@ -3,6 +3,7 @@ import { isRunning } from './cluster-view.js';
 import type { ControlRequest } from './control.js';
 import { describeFault } from './faults.js';
 import type { LocalMembers } from './local-members.js';
+import { removedText } from './local-members.js';
 import { statusLine } from './status.js';
 
 /** Turns `leader` and `follower` into a member's name, unless a member has that name. */
@@ -74,7 +75,11 @@ export async function heal(members: LocalMembers): Promise<string> {
   return [
     'all faults have ended',
     ...(await awaitService(members, running)),
-    ...down.map(({ name }) => `${name} is down; "keel cluster restart ${name}" starts it`),
+    ...down.map(({ name }) =>
+      members.get(name).process.wasRemoved
+        ? removedText(name)
+        : `${name} is down; "keel cluster restart ${name}" starts it`,
+    ),
   ].join('\n');
 }
 

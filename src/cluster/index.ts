@@ -3,6 +3,7 @@ export {
   ClusterConfigError,
   type ClusterMember,
   dataDirOf,
+  hasData,
   loadClusterConfig,
   memberArgs,
 } from './cluster-config.js';
@@ -11,6 +12,6 @@ export { awaitAcknowledgement, type ControlRequest, sendControl, stopCluster } f
 export { describeFault, Faults, type FaultTarget } from './faults.js';
 export { SUPERVISED } from './member-channel.js';
 export { findCluster, logFilePath, mustNotRun, readRunFile, runFilePath } from './run-file.js';
-export { hasData } from './stored-members.js';
+export { type LogSubject, ShortLines } from './short-lines.js';
 export { Supervisor } from './supervisor.js';
 export { mustNotServeDeletedData } from './taken-ports.js';

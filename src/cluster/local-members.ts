@@ -7,6 +7,7 @@ import { Faults } from './faults.js';
 import { callMember } from './member-channel.js';
 import type { Exit, ProcessState } from './member-process.js';
 import { MemberProcess } from './member-process.js';
+import type { LogSubject } from './short-lines.js';
 import { statusLine } from './status.js';
 import type { StoredMember } from './stored-members.js';
 import { isSameMember } from './stored-members.js';
@@ -21,6 +22,8 @@ interface LocalMember {
   readonly process: MemberProcess;
   /** The URLs that the other members dial. They differ from the file's if `member update` has put a proxy in between. */
   storedUrls: readonly string[];
+  /** From its last report. */
+  id?: string;
   pausedAs?: 'leader' | 'follower';
 }
 
@@ -52,6 +55,18 @@ export class LocalMembers {
   /** The configuration that runs, which the file may no longer have. */
   get config(): ClusterConfig {
     return { ...this.#config, members: [...this.#members.values()].map(({ settings }) => settings) };
+  }
+
+  get states(): ProcessState[] {
+    return [...this.#members.values()].map(({ process }) => process.state);
+  }
+
+  /** What a reader of the members' logs needs to know. A member is struck while it has a fault or does not run. */
+  get subjects(): LogSubject[] {
+    const faulty = this.faults.list().map(({ member }) => member);
+    return [...this.#members].map(([name, { id, process }]) => {
+      return { name, id, isStruck: faulty.includes(name) || !isRunning(process.state) };
+    });
   }
 
   has(name: string): boolean {
@@ -93,7 +108,7 @@ export class LocalMembers {
   }
 
   /** @param stored the members of the running cluster, for a member without data */
-  start(name: string, stored: readonly StoredMember[] = []): void {
+  start(name: string, stored: readonly StoredMember[] = [], moreFlags: readonly string[] = []): void {
     this.#mustBeOpen();
     const { settings, process } = this.get(name);
     // If no member has a name yet, the first start was interrupted before the first election, and begins again.
@@ -103,7 +118,7 @@ export class LocalMembers {
           peerUrls: one.peerURLs,
         }))
       : undefined;
-    process.start([...memberArgs(this.config, settings, joins), ...logLevelOf(settings)]);
+    process.start([...memberArgs(this.config, settings, joins), ...logLevelOf(settings), ...moreFlags]);
     // A member that is late to answer still gets the message.
     if (this.faults.list().length > 0) this.faults.send().catch(() => {});
   }
@@ -140,6 +155,7 @@ export class LocalMembers {
       const { settings, process } = member;
       const stateOf = () => (this.faults.isPaused(settings.name) ? 'paused' : process.state);
       const report = isRunning(stateOf()) ? await callMember(process.child, answerMs, 'report') : null;
+      if (report !== null) member.id = report.id;
       member.storedUrls = report?.members.find(({ id }) => id === report.id)?.peerUrls ?? member.storedUrls;
       const state = stateOf() === 'up' && report === null ? 'unreachable' : stateOf();
       return { ...settings, state, pid: process.pid ?? null, report };
@@ -196,13 +212,15 @@ export class LocalMembers {
 /** A member has not started because of its data. */
 export class DataFailure extends Error {}
 
+export function removedText(name: string): string {
+  return `${name} was removed from the cluster; "keel cluster remove ${name}" deletes it from the file`;
+}
+
 /** Finds the reason in the last line of the member's log that has an error, or else in what it has printed beside the log. */
 async function whyDown(process: MemberProcess): Promise<Error> {
   const { name, failure } = process;
   if (failure === null) return new Error(`${name} was stopped by another command`);
-  // A member ends without an error only when it has been removed.
-  if (failure.code === 0)
-    return new Error(`${name} was removed from the cluster; "keel cluster remove ${name}" deletes it from the file`);
+  if (process.wasRemoved) return new Error(removedText(name));
   const lines = failure.code === null ? [] : await process.lastLines();
   const logged = lines.map(fieldsOf).findLast(({ error }) => error);
   const reason = logged?.error ?? lines.find((line) => !line.startsWith('{'));

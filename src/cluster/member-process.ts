@@ -58,6 +58,11 @@ export class MemberProcess {
     return this.#failure;
   }
 
+  /** A member ends by itself without an error only when it has been removed. */
+  get wasRemoved(): boolean {
+    return this.#failure?.code === 0;
+  }
+
   /** The last lines of the last run. The exit of a process may be reported before its last output. */
   async lastLines(): Promise<readonly string[]> {
     if (this.#child === null) await this.#outputEnded;
@@ -70,7 +75,7 @@ export class MemberProcess {
     const [file, ...args] = this.#command as [string, ...string[]];
     // Use a separate process group, so that the supervisor, not the terminal, handles Ctrl-C and stops members in
     // order. The IPC channel closes when this process ends for any reason, and the member stops with it.
-    const env = { ...process.env, [SUPERVISED]: '1' };
+    const env = { ...environmentBeside(flags), [SUPERVISED]: '1' };
     const child = spawn(file, [...args, ...flags], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
@@ -126,4 +131,13 @@ export class MemberProcess {
     this.#child.kill('SIGKILL');
     await this.#exited;
   }
+}
+
+/** A member rejects a variable such as ETCD_NAME if it also has the flag, and a configuration file would replace all its flags. */
+function environmentBeside(flags: readonly string[]): NodeJS.ProcessEnv {
+  const names = ['--config-file', ...flags].map((flag) => flag.split('=')[0]!.slice(2));
+  const variables = names.flatMap((name) =>
+    ['ETCD', 'KEEL'].map((prefix) => `${prefix}_${name.toUpperCase().replaceAll('-', '_')}`),
+  );
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !variables.includes(name)));
 }

@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../client/index.js';
 import { KeelClient, KeelError } from '../client/index.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
-import { nameProblem } from './cluster-config.js';
+import { hasData, nameProblem } from './cluster-config.js';
 import type { MemberEntry } from './config-file.js';
 import { editConfig, entryOf, withMember, withoutMember } from './config-file.js';
 import type { ControlRequest } from './control.js';
 import { awaitService } from './fault-commands.js';
 import type { LocalMembers } from './local-members.js';
 import { statusLine } from './status.js';
-import { hasData, isSameMember } from './stored-members.js';
+import { isSameMember } from './stored-members.js';
 import { claimsOf, takenPorts } from './taken-ports.js';
 
 /** The cluster refuses a change until its members have been connected for 5 s, and a promotion until the learner has caught up. */

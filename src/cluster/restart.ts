@@ -1,8 +1,9 @@
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+import { hasData } from './cluster-config.js';
 import { awaitService, resolveName } from './fault-commands.js';
 import type { LocalMembers } from './local-members.js';
 import { DataFailure } from './local-members.js';
-import { askStoredLists, compareMembers, hasData } from './stored-members.js';
+import { askStoredLists, compareMembers } from './stored-members.js';
 
 /** `keel cluster restart`. @param file the configuration as the file has it now */
 export async function restart(members: LocalMembers, file: ClusterConfig, word = ''): Promise<string> {

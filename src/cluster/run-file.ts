@@ -15,6 +15,8 @@ export interface RunFile {
   /** The configuration file. Releases before 0.9.0 wrote neither this field nor the next. */
   readonly file?: string;
   readonly isDetached?: boolean;
+  /** Whether it runs in a terminal, and so writes the log as a detached cluster does. Written since 0.11.0. */
+  readonly hasLog?: boolean;
   /** The device and inode of the data directory, which a rename keeps and a copy does not. Written since 0.10.0. */
   readonly directoryId?: string;
 }
@@ -40,8 +42,7 @@ export async function mustNotRun(dataDir: string): Promise<void> {
  */
 export async function findCluster(file: string): Promise<{ run: RunFile; dataDir: string } | null> {
   const named = dataDirOf(file);
-  const folder = dirname(resolve(file));
-  for (const dataDir of [named.dataDir, folder, ...entriesOf(folder)]) {
+  for (const dataDir of [named.dataDir, ...directoriesBeside(file)]) {
     const run = await readRunFile(dataDir).catch((err) => {
       // The other directories may belong to anybody.
       if (dataDir === named.dataDir) throw err;
@@ -53,11 +54,12 @@ export async function findCluster(file: string): Promise<{ run: RunFile; dataDir
   return null;
 }
 
-function entriesOf(folder: string): string[] {
+function directoriesBeside(file: string): string[] {
+  const parent = dirname(resolve(file));
   try {
-    return readdirSync(folder).map((name) => join(folder, name));
+    return [parent, ...readdirSync(parent).map((name) => join(parent, name))];
   } catch {
-    return []; // The caller reports that the file cannot be read.
+    return [parent]; // The caller reports that the file cannot be read.
   }
 }
 
@@ -65,6 +67,9 @@ function entriesOf(folder: string): string[] {
 export class OwnRunFile {
   readonly #path: string;
   readonly #fd: number;
+  readonly #configFile: string;
+  /** The device and inode of the configuration file's directory. */
+  readonly #projectId: string;
 
   /** @throws Error if a cluster is running in the directory */
   static async create(dataDir: string, run: RunFile): Promise<OwnRunFile> {
@@ -82,6 +87,8 @@ export class OwnRunFile {
 
   private constructor(path: string, run: RunFile) {
     this.#path = path;
+    this.#configFile = run.file ?? '';
+    this.#projectId = idAt(dirname(this.#configFile));
     this.#fd = openSync(path, 'wx', 0o600);
     try {
       // An empty file, which a full disk or a power cut could leave, would block the next start.
@@ -92,16 +99,24 @@ export class OwnRunFile {
     }
   }
 
-  get isDeleted(): boolean {
+  /** Whether the file was deleted, or moved to where no command looks, as to the trash. It may move with its whole project. */
+  get isLost(): boolean {
     try {
-      return fstatSync(this.#fd).nlink === 0;
+      if (fstatSync(this.#fd).nlink === 0) return true;
+      if (statSync(this.#path, { throwIfNoEntry: false }) && this.isInPlace) return false;
+      if (idAt(dirname(this.#configFile)) !== this.#projectId) return false;
+      return !directoriesBeside(this.#configFile).some((dataDir) => this.#isAt(runFilePath(dataDir)));
     } catch {
       return false; // An I/O error does not show that the file is gone.
     }
   }
 
   get isInPlace(): boolean {
-    return idAt(this.#path) === idOf(fstatSync(this.#fd, { bigint: true }));
+    return this.#isAt(this.#path);
+  }
+
+  #isAt(path: string): boolean {
+    return idAt(path) === idOf(fstatSync(this.#fd, { bigint: true }));
   }
 
   /** After a move or a deletion, the file at the old path may be that of another cluster, and stays. */

@@ -1,10 +1,9 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { hex } from '../base/util/bytes/hex.js';
 import { canonicalUrl } from '../base/util/net/addresses.js';
 import { shellWord } from '../base/util/text/shell-word.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+import { hasData } from './cluster-config.js';
 import { requestMember } from './member-request.js';
 
 const TIMEOUT_MS = 3000;
@@ -30,10 +29,6 @@ export interface Mismatch {
   readonly member: ClusterMember | null;
   /** Sentences that name the difference and the commands that mend it. */
   readonly advice: string;
-}
-
-export function hasData({ dataDir }: ClusterMember): boolean {
-  return existsSync(join(dataDir, 'member'));
 }
 
 /** Asks at the peer port, which also answers without a quorum or a login. @returns the lists of those that answer */
@@ -91,7 +86,7 @@ function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly S
     } else if (stored === undefined) {
       advice = `${name} is not a member of the cluster. To make it one, run ${add}`;
     } else if (stored !== byUrl) {
-      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or run "keelctl member update ${stored.id} --peer-urls=${shellWord(urls)} ${access}" while the cluster has a leader`;
+      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back until the file has exactly the cluster's members. A start then follows the new URL`;
     } else if (stored.name && !hasData(member)) {
       advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ${stored.id} ${access}" and ${add}`;
     }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Server } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+import type { ClusterConfig } from './cluster-config.js';
 import type { ControlRequest } from './control.js';
 import { listenControl } from './control.js';
 import { awaitService, cut, endMember, heal, pause, resume, slow } from './fault-commands.js';
@@ -10,8 +10,9 @@ import type { Exit, ProcessState } from './member-process.js';
 import { add, remove } from './membership.js';
 import { restart } from './restart.js';
 import { mustNotRun, OwnRunFile, runFilePath } from './run-file.js';
+import type { LogSubject } from './short-lines.js';
+import { Startup } from './startup.js';
 import { StatusNews, statusLine } from './status.js';
-import { askStoredLists, compareMembers, hasData } from './stored-members.js';
 import type { PortClaim } from './taken-ports.js';
 import { claimsOf, takenPorts } from './taken-ports.js';
 
@@ -24,6 +25,7 @@ export interface SupervisorOptions {
   /** Stops the clients in this process, while the members still serve them. */
   readonly beforeStop?: () => Promise<unknown>;
   readonly isDetached?: boolean;
+  readonly hasLog?: boolean;
 }
 
 const STATUS_MS = 1000;
@@ -44,11 +46,10 @@ export class Supervisor {
   #timer: NodeJS.Timeout | undefined;
   #runFileTimer: NodeJS.Timeout | undefined;
   readonly #news = new StatusNews(Date.now() + FIRST_STATUS_MS);
-  /** The members that still run in the process which the cluster's start gave them. Their failure to start ends the cluster. */
-  readonly #inFirstRun = new Set<string>();
-  /** Resolves with the members whose data match the file, once all of them have been started. */
-  #admitted: Promise<readonly ClusterMember[]> = Promise.resolve([]);
-  /** The end of the last command that reads the file. Two restarts at once would cost the quorum, and two edits a member. */
+  readonly #startup: Startup;
+  /** Resolves with the names of the members that must serve, once all of them have been started. */
+  #admitted: Promise<readonly string[]> = Promise.resolve([]);
+  /** The end of the last command that reads the file. Two restarts at once could lose the quorum, and two edits a member. */
   #lastChange: Promise<unknown> = Promise.resolve();
   #stopping: Promise<void> | null = null;
   #ended!: (failed: boolean) => void;
@@ -61,15 +62,20 @@ export class Supervisor {
     const width = Math.max(...config.members.map((member) => member.name.length));
     this.#members = new LocalMembers(config, options.command, {
       onLine: (name, line) => {
-        // Hide warnings during a stop, when members lose their peers one by one.
-        if (this.#stopping === null || !line.startsWith('{"level":"warn"'))
-          options.write(`${name.padEnd(width)} | ${line}`);
+        // Members warn of their peers throughout a stop.
+        const isQuiet = this.#stopping !== null || this.#startup.handles(line);
+        if (!isQuiet || !line.startsWith('{"level":"warn"')) options.write(`${name.padEnd(width)} | ${line}`);
       },
       onExit: (name, exit, was) => this.#onExit(name, exit, was),
     });
+    this.#startup = new Startup(this.#members, options.write, () => this.#stopping !== null);
     this.ended = new Promise((resolve) => {
       this.#ended = resolve;
     });
+  }
+
+  get subjects(): LogSubject[] {
+    return this.#members.subjects;
   }
 
   /**
@@ -78,7 +84,7 @@ export class Supervisor {
    */
   async start(): Promise<boolean> {
     const { config } = this.#members;
-    const { dataDir, file, members } = config;
+    const { dataDir, file } = config;
     await mustNotRun(dataDir);
     const taken = await takenPorts(claimsOf(config));
     if (taken.length > 0) throw new Error(portsTaken(taken, file));
@@ -92,85 +98,43 @@ export class Supervisor {
         token,
         file,
         isDetached: this.#options.isDetached ?? false,
+        hasLog: this.#options.hasLog ?? false,
       });
       this.#server = server;
     } finally {
       if (this.#server === null) server.close();
     }
-    const old = members.filter(hasData);
-    // Beside members with data, one without would begin a cluster of its own. It waits until their list is known.
-    for (const { name } of old.length > 0 ? old : members) {
-      this.#inFirstRun.add(name);
-      this.#members.start(name);
-    }
-    this.#admitted = old.length > 0 ? this.#admitOthers(old) : Promise.resolve(members);
+    this.#admitted = this.#startup.run().catch((err: Error) => {
+      this.#fail(err.message);
+      return [];
+    });
     this.#lastChange = this.#admitted;
     this.#watch();
-    this.#runFileTimer = setInterval(() => this.#stopIfDeleted(), RUN_FILE_POLL_MS).unref();
+    this.#runFileTimer = setInterval(() => this.#stopIfLost(), RUN_FILE_POLL_MS).unref();
     return true;
   }
 
   /** Waits until the members serve, and prints the status. @throws Error with the reason why they do not */
   async untilServes(): Promise<void> {
-    const names = (await this.#admitted).map(({ name }) => name);
-    const obstacles = await awaitService(this.#members, names.length > 0 ? names : [...this.#inFirstRun]);
-    if (!this.#states().includes('up')) throw new Error(obstacles[0] ?? 'no member runs');
+    const names = await this.#admitted;
+    if (this.#stopping !== null) throw new Error('the cluster is being stopped');
+    const obstacles = await awaitService(this.#members, names);
+    if (!this.#members.states.includes('up')) throw new Error(obstacles[0] ?? 'no member runs');
     await this.#printNews();
   }
 
   /** Waits without a time limit until a member takes clients. @returns false if the cluster stops before that */
   async untilAnyIsUp(): Promise<boolean> {
-    while (this.#stopping === null && !this.#states().includes('up')) await sleep(STATUS_MS / 20);
+    await this.#admitted;
+    while (this.#stopping === null && !this.#members.states.includes('up')) await sleep(STATUS_MS / 20);
     return this.#stopping === null;
   }
 
-  #states(): ProcessState[] {
-    return this.#members.config.members.map(({ name }) => this.#members.get(name).process.state);
-  }
-
-  /** Says how the file differs from the data of the members in `old`, and starts the others if the cluster expects them. */
-  async #admitOthers(old: readonly ClusterMember[]): Promise<ClusterMember[]> {
-    const { file, members } = this.#members.config;
+  #onExit(name: string, { how }: Exit, was: ProcessState): void {
     const { write } = this.#options;
-    const found = await this.#compare();
-    if (this.#stopping !== null) return [];
-    const mismatches = found?.mismatches ?? [];
-    if (mismatches.length > 0) {
-      write(`keel: the members in ${file} do not match the data:`);
-      for (const { advice } of mismatches) write(`keel: - ${advice}`);
-      write('keel: or, to delete all keys and begin a new cluster, run "keel cluster stop" and "keel cluster reset"');
-    }
-    const matching = members.filter((member) => !mismatches.some((one) => one.member === member));
-    for (const { name } of matching.filter((member) => !old.includes(member))) {
-      this.#inFirstRun.add(name);
-      this.#members.start(name, found?.list.members);
-    }
-    return matching;
-  }
-
-  /**
-   * Compares the file with the data. A difference counts once the members have caught up, or cannot for lack of a quorum.
-   * @returns null if no member tells its list
-   */
-  async #compare(): Promise<ReturnType<typeof compareMembers> | null> {
-    const { config } = this.#members;
-    let patientUntil = Number.POSITIVE_INFINITY;
-    for (; this.#stopping === null; await sleep(STATUS_MS / 4)) {
-      const isSettled = Date.now() >= patientUntil || !this.#states().includes('starting');
-      const lists = await askStoredLists(config);
-      const found = lists.length === 0 ? null : compareMembers(config, lists);
-      const haveAllAnswered = lists.length === this.#states().filter((state) => state !== 'down').length;
-      if (isSettled || (haveAllAnswered && found?.mismatches.length === 0)) return found;
-      if (found !== null) patientUntil = Math.min(patientUntil, Date.now() + FIRST_STATUS_MS);
-    }
-    return null;
-  }
-
-  #onExit(name: string, { code, how }: Exit, was: ProcessState): void {
-    const { write } = this.#options;
-    const wasFirstRun = this.#inFirstRun.delete(name);
-    // A member ends without an error only when it has been removed.
-    const wasRemoved = code === 0;
+    const wasFirstRun = this.#startup.inFirstRun.delete(name);
+    const { wasRemoved } = this.#members.get(name).process;
+    if (was === 'stopping' && this.#startup.isMoving) return;
     if (was === 'stopping') return write(`keel: ${name} ended`);
     if (was === 'up' || !wasFirstRun) {
       if (wasRemoved) return write(`keel: ${name} ended, because it was removed from the cluster`);
@@ -180,15 +144,17 @@ export class Supervisor {
     const reason = wasRemoved
       ? `${dataDir} has the data of a member that was removed; delete ${name} from ${this.#members.config.file}, or move that folder away`
       : `${how}; see its last lines above`;
-    write(`keel: ${name} failed to start: ${reason}. Stopping the others`);
-    this.#failed = true;
-    void this.stop();
+    this.#fail(`${name} failed to start: ${reason}. Stopping the others`);
   }
 
   /** Without the run file, no command could reach the cluster any more. */
-  #stopIfDeleted(): void {
-    if (this.#stopping !== null || !this.#runFile?.isDeleted) return;
-    this.#options.write(`keel: ${runFilePath(this.#members.config.dataDir)} was deleted, so the cluster stops`);
+  #stopIfLost(): void {
+    if (this.#stopping !== null || !this.#runFile?.isLost) return;
+    this.#fail(`${runFilePath(this.#members.config.dataDir)} was deleted or moved away, so the cluster stops`);
+  }
+
+  #fail(reason: string): void {
+    this.#options.write(`keel: ${reason}`);
     this.#failed = true;
     void this.stop();
   }
@@ -203,7 +169,8 @@ export class Supervisor {
 
   async #printNews(): Promise<void> {
     const { status } = await this.#members.view();
-    if (this.#stopping === null && this.#news.isNews(status)) this.#options.write(`keel: ${statusLine(status)}`);
+    if (this.#stopping === null && !this.#startup.isMoving && this.#news.isNews(status))
+      this.#options.write(`keel: ${statusLine(status)}`);
   }
 
   async #control(request: ControlRequest): Promise<string> {

@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net';
 import type { ClusterConfig } from './cluster-config.js';
-import { hasData } from './stored-members.js';
+import { hasData } from './cluster-config.js';
 
 /** A port that a member will listen on. */
 export interface PortClaim {
@@ -67,8 +67,8 @@ export async function mustNotServeDeletedData({ dataDir, members }: ClusterConfi
     const { hostname, port } = new URL(url);
     if (!(await isListening(hostname.replace(/^\[|\]$/g, ''), Number(port || 80)))) continue;
     throw new Error(
-      `${dataDir} has no data, but a program serves ${url}. If you have just deleted the data of a running cluster, ` +
-        'wait until it has stopped by itself. Otherwise stop that program, or give this cluster other ports',
+      `${dataDir} has no data, but a program serves ${url}. A cluster whose data you have just deleted stops within seconds. ` +
+        `Otherwise end the process that "lsof -i :${port}" names, or give this cluster other ports`,
     );
   }
 }

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadClusterConfig, memberArgs, parseClusterConfig } from '../../src/cluster/cluster-config.js';
 
 const KNOWN = new Set(['name', 'data-dir', 'heartbeat-interval', 'pre-vote']);
@@ -66,4 +66,18 @@ describe('cluster.config.json', () => {
       rmSync(dir, { recursive: true });
     }
   });
+});
+
+test('~ in a path is the home directory, unless a directory of that name has the data', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-config-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const members = [member('a', 10), member('b', 20, { dataDir: '~/b', flags: { 'wal-dir': '~/wal' } })];
+  const paths = () =>
+    parseClusterConfig({ dataDir: '~/data', members }, join(dir, 'c.json'), 'c.json', new Set(['wal-dir']))
+      .members.flatMap(({ dataDir, flags }) => [dataDir, ...Object.values(flags)])
+      .map((path) => resolve(path));
+  mkdirSync(join(dir, '~', 'data'), { recursive: true });
+  expect(paths()).toEqual(['data/a', 'b', 'wal'].map((path) => join(homedir(), path)));
+  mkdirSync(join(dir, '~', 'data', 'a', 'member'), { recursive: true });
+  expect(paths()[0]).toBe(join(dir, '~', 'data', 'a'));
 });

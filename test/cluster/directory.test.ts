@@ -12,6 +12,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
+import { runKeelctl } from '../support/programs/ctl.js';
 import { needsSystem } from '../support/vitest/systems.js';
 import { needs } from '../support/vitest/tiers.js';
 import { LocalCluster, processState, runIn } from './local-cluster.js';
@@ -85,6 +86,23 @@ describe('a local cluster', needsSystem('linux'), () => {
     });
     await expect.poll(() => pids.map(processState)).toEqual(['gone', 'gone']);
     expect(readdirSync(cluster.dir)).toEqual(['cluster.config.json']);
+  });
+
+  test('stops when its data is moved to the trash', async () => {
+    await using cluster = await LocalCluster.of(['a']);
+    const pids = await start(cluster, KEEL_PROGRAM);
+    mkdirSync(join(cluster.dir, 'trash'));
+    renameSync(join(cluster.dir, 'data'), join(cluster.dir, 'trash', 'data'));
+    await expect.poll(() => pids.map(processState)).toEqual(['gone', 'gone']);
+  });
+
+  test('advises no restart for a member that keelctl has removed', async () => {
+    await using cluster = await LocalCluster.of(['a', 'b'], { flags: { 'strict-reconfig-check': false } });
+    await cluster.ok('up -d');
+    const [a, b] = (await cluster.status()).members;
+    await runKeelctl({ args: [`--endpoints=${a!.clientUrls}`, 'member', 'remove', b!.id!] });
+    await expect.poll(() => cluster.ok('heal')).toContain('b was removed from the cluster');
+    expect(await cluster.ok('heal')).not.toContain('restart');
   });
 
   test('goes on if its run file cannot be read, and no command takes it for stopped', async () => {

@@ -35,7 +35,7 @@ test.each<[string, Record<string, number>, RegExp[]]>([
   ['the same members gets no advice', { b: 2, a: 1 }, []],
   ['a further member names `keel cluster add`', { a: 1, b: 2, c: 3 }, [/^c is not a member.*"keel cluster add c"/]],
   ['one member less names `member remove`', { a: 1 }, [/member b at .*:2 that is not in the file.*member remove/]],
-  ['another peer port names `member update`', { a: 1, b: 9 }, [/^b has the peer URL .*:9 in the file.*member update/]],
+  ['another peer port names both URLs', { a: 1, b: 9 }, [/^b has the peer URL .*:9 in the file and .*:2 in the data/]],
   ['a renamed member names its former name', { a: 1, c: 2 }, [/^c has no data in .* the member b, which has run/]],
 ])('beside the data of a and b, a file with %s', (_, ports, advice) => {
   for (const name of ['a', 'b']) mkdirSync(join(dir, name, 'member'), { recursive: true });

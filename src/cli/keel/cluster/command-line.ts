@@ -13,7 +13,7 @@ const MEMBERS_MAX = 9;
 const OPERATIONS = {
   up: ['', 'start the members of cluster.config.json, which it writes if there is none'],
   status: ['', "show the leader, each member's lag, and the active faults"],
-  logs: ['[NAME]', 'show the output of a detached cluster, or of one of its members'],
+  logs: ['[NAME]', 'show the full log of the cluster, or of one of its members'],
   stop: ['[NAME]', 'stop the cluster, or one member'],
   restart: ['NAME', 'stop one member if it is running, and start it with the flags that the file has now'],
   add: ['[NAME]', 'add a member to the running cluster and to its file'],

@@ -1,10 +1,11 @@
 /** Both ends of `keel cluster up --detach`: the command starts itself again in a session of its own, and waits for its report. */
 import { spawn } from 'node:child_process';
-import { closeSync, constants, openSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
 import type { ClusterConfig, Supervisor } from '../../../cluster/index.js';
-import { logFilePath, mustNotRun } from '../../../cluster/index.js';
-import { printLog } from './logs.js';
+import { mustNotRun } from '../../../cluster/index.js';
+import { followLog } from './logs.js';
+import { openLog, show } from './output.js';
 import { pasteable, programPath } from './pasteable.js';
 
 const DETACHED = 'KEEL_SUPERVISED_DETACHED';
@@ -21,8 +22,7 @@ export function takeDetachedMark(): boolean {
 export async function detach({ file, dataDir }: ClusterConfig, args: readonly string[]): Promise<void> {
   await mustNotRun(dataDir);
   makeFolderDurably(dataDir);
-  const { O_WRONLY, O_CREAT, O_TRUNC, O_APPEND } = constants;
-  const log = openSync(logFilePath(dataDir), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0o600);
+  const log = openLog(dataDir);
   const child = spawn(process.execPath, [...process.execArgv, programPath('keel'), 'cluster', ...args], {
     stdio: ['ignore', log, log, 'ipc'],
     detached: true,
@@ -33,11 +33,7 @@ export async function detach({ file, dataDir }: ClusterConfig, args: readonly st
   let outcome = null as Outcome | null;
   child.once('message', (message: Outcome) => (outcome = message));
   for (const event of ['exit', 'error']) child.once(event, () => (outcome ??= 'ended'));
-  await printLog(
-    dataDir,
-    () => true,
-    async () => outcome === null,
-  );
+  await followLog(dataDir, show, async () => outcome === null);
   if (outcome === 'ended') throw new Error('the cluster has not started; the lines above say why');
   if (child.connected) child.disconnect();
   child.unref();

@@ -6,10 +6,10 @@ import type { CommandLine } from './command-line.js';
 
 const POLL_MS = 100;
 
-/** `keel cluster logs`. The log of a stopped cluster stays until the next `up --detach`. */
+/** `keel cluster logs`. The log of a stopped cluster stays until the next `up` that writes one. */
 export async function logs({ file, names: [name], flags }: CommandLine): Promise<void> {
   const found = await findCluster(file);
-  if (found !== null && !found.run.isDetached) {
+  if (found !== null && !found.run.isDetached && !found.run.hasLog) {
     throw new Error(
       `the cluster was started without --detach, so its output is in the terminal of process ${found.run.pid}`,
     );
@@ -21,22 +21,22 @@ export async function logs({ file, names: [name], flags }: CommandLine): Promise
     );
   }
   let count = 0;
-  const isWanted = (line: string): boolean => {
-    const matches = name === undefined || line.startsWith(`${name} `) || line.startsWith(`keel: ${name} `);
-    if (matches) count++;
-    return matches;
+  const io = processIo();
+  const print = (line: string): void => {
+    if (name !== undefined && !line.startsWith(`${name} `) && !line.startsWith(`keel: ${name} `)) return;
+    count++;
+    io.out(`${line}\n`);
   };
-  await printLog(dataDir, isWanted, async () => flags.has('follow') && (await readRunFile(dataDir)) !== null);
+  await followLog(dataDir, print, async () => flags.has('follow') && (await readRunFile(dataDir)) !== null);
   if (count === 0 && name !== undefined) process.stderr.write(`keel: the log has no line of a member "${name}"\n`);
 }
 
-/** Prints the log of a detached cluster, and follows it for as long as `mayGrow` holds. */
-export async function printLog(
+/** Reads the log of a cluster, and follows it for as long as `mayGrow` holds. */
+export async function followLog(
   dataDir: string,
-  isWanted: (line: string) => boolean,
+  onLine: (line: string) => void,
   mayGrow: () => Promise<boolean>,
 ): Promise<void> {
-  const io = processIo();
   let start = 0;
   let unfinished = '';
   for (; ; await sleep(POLL_MS)) {
@@ -46,7 +46,7 @@ export async function printLog(
       start += chunk.length;
       const lines = `${unfinished}${chunk}`.split('\n');
       unfinished = lines.pop()!;
-      for (const line of lines.filter(isWanted)) io.out(Buffer.from(`${line}\n`, 'latin1'));
+      for (const line of lines) onLine(Buffer.from(line, 'latin1').toString());
     }
     if (isLastRead) return;
   }

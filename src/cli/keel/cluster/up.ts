@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requireNode } from '../../../base/release/node-version.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
-import { loadClusterConfig, Supervisor, writeDefaultConfig } from '../../../cluster/index.js';
+import { loadClusterConfig, logFilePath, Supervisor, writeDefaultConfig } from '../../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../../tools/terminal/stop-signals.js';
 import { FlagError } from '../../common/flags.js';
 import { outliveReaders } from '../closed-pipes.js';
@@ -13,6 +13,7 @@ import { serverFlags } from '../server/server-flags.js';
 import type { CommandLine } from './command-line.js';
 import { KUBE_NODES, newSizeOf } from './command-line.js';
 import { detach, reportRefusal, reportToStarter, takeDetachedMark } from './detach.js';
+import { appendToLog, openLog, show } from './output.js';
 import { pasteable, programPath } from './pasteable.js';
 
 /** The Kubernetes API may never stop if its store has no quorum. */
@@ -70,14 +71,21 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   const tls = hasTls || existsSync(join(dataDir, 'pki', 'etcd')) ? await import('../cluster-tls.js') : null;
   const removeUnusedCertificates = tls?.certificateRemover(plain);
   const { config = plain, kubeFlags = [], note } = tls?.secured(plain) ?? {};
-  const write = (line: string) => process.stdout.write(`${line.startsWith('keel: ') ? pasteable(line, file) : line}\n`);
+  const hasLog = process.stdout.isTTY === true;
+  let log: number | undefined;
+  const write = (text: string): void => {
+    const line = text.startsWith('keel: ') ? pasteable(text, file) : text;
+    if (log !== undefined) appendToLog(log, line);
+    show(line, supervisor.subjects);
+  };
   let api: Promise<{ stop(): Promise<void> } | null> = Promise.resolve(null);
-  const supervisor = new Supervisor(config, {
+  const supervisor: Supervisor = new Supervisor(config, {
     command: [process.execPath, programPath('keel'), 'server'],
     write,
     reread: (running) => tls?.securedAs(running, loadConfig(file)) ?? loadConfig(file),
     beforeStop: () => Promise.race([api.then((running) => running?.stop()), sleep(KUBE_STOP_MS)]),
     isDetached,
+    hasLog,
   });
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
   outliveReaders();
@@ -90,10 +98,12 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
     return reportRefusal(err as Error);
   }
   if (!hasStarted) return removeUnusedCertificates?.();
+  if (hasLog) log = openLog(dataDir);
   const clients = config.members.flatMap((member) => member.clientUrls);
   write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
   const page = pageOf(config);
   if (page !== null) write(`keel: to look at it, open ${page}`);
+  if (hasLog) write(`keel: the members' full log is in ${relative('.', logFilePath(dataDir))}`);
   if (note !== undefined) write(`keel: ${note}`);
   else if (kube !== null) {
     write(

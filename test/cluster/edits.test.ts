@@ -1,0 +1,95 @@
+// @module-tag extended
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { freePorts } from '../support/network/ports.js';
+import { runKeelctl } from '../support/programs/ctl.js';
+import { needsSystem } from '../support/vitest/systems.js';
+import { LocalCluster } from './local-cluster.js';
+
+interface Entry {
+  name: string;
+  listenClientUrls: string;
+  listenPeerUrls: string;
+}
+
+const entriesOf = ({ file }: LocalCluster): Entry[] => JSON.parse(readFileSync(file, 'utf8')).members;
+const setEntries = ({ file }: LocalCluster, members: Entry[]) => writeFileSync(file, JSON.stringify({ members }));
+
+async function withNewPorts(entries: Entry[]): Promise<Entry[]> {
+  const urls = (await freePorts(2 * entries.length)).map((port) => `http://127.0.0.1:${port}`);
+  return entries.map(({ name }, i) => ({ name, listenClientUrls: urls[2 * i]!, listenPeerUrls: urls[2 * i + 1]! }));
+}
+
+async function ctl(cluster: LocalCluster, line: string): Promise<string> {
+  const flags = [`--endpoints=${entriesOf(cluster)[0]!.listenClientUrls}`, '--command-timeout=30s'];
+  const { code, out, err } = await runKeelctl({ args: [...flags, ...line.split(' ')] });
+  expect(code, err).toBe(0);
+  return out;
+}
+
+async function stoppedWithKey(names: string[]): Promise<LocalCluster> {
+  const cluster = await LocalCluster.of(names);
+  await cluster.ok('up -d');
+  await ctl(cluster, 'put key kept');
+  await cluster.ok('stop');
+  return cluster;
+}
+
+async function expectServes(cluster: LocalCluster): Promise<void> {
+  expect(await ctl(cluster, 'get key --print-value-only')).toBe('kept\n');
+  const listed = (await ctl(cluster, 'member list')).trim().split('\n');
+  expect(listed.map((line) => line.split(', ').slice(2, 4).join()).sort()).toEqual(
+    entriesOf(cluster).map(({ name, listenPeerUrls }) => `${name},${listenPeerUrls}`),
+  );
+}
+
+describe('a local cluster whose file was edited', needsSystem('linux'), () => {
+  test.each<[string, string[], (entries: Entry[]) => Promise<Entry[]>]>([
+    ['the only member', ['a'], withNewPorts],
+    ['one member', ['a', 'b', 'c'], async ([a, ...others]) => [...(await withNewPorts([a!])), ...others]],
+    [
+      'two members that swap them',
+      ['a', 'b'],
+      async ([a, b]) => [
+        { ...b!, name: 'a' },
+        { ...a!, name: 'b' },
+      ],
+    ],
+  ])('follows the new ports of %s', async (_, names, edit) => {
+    await using cluster = await stoppedWithKey(names);
+    setEntries(cluster, await edit(entriesOf(cluster)));
+    await cluster.ok('up -d');
+    await expectServes(cluster);
+  });
+
+  test('moves a copy without touching its running original, and can then remove a member', async () => {
+    await using original = await stoppedWithKey(['a', 'b', 'c']);
+    await using copy = await original.copy();
+    await original.ok('up -d');
+    setEntries(copy, await withNewPorts(entriesOf(copy)));
+    await copy.ok('up -d');
+    await copy.ok('remove c');
+    await ctl(copy, 'put other value');
+    await Promise.all([original, copy].map(expectServes));
+    expect(await ctl(original, 'get other')).toBe('');
+  });
+
+  test('changes nothing, and says why, if the file has new ports and lacks a member', async () => {
+    await using cluster = await stoppedWithKey(['a', 'b', 'c']);
+    const before = entriesOf(cluster);
+    setEntries(cluster, await withNewPorts(before.slice(0, 2)));
+    const text = await cluster.refused('up -d');
+    expect(text).toContain(`c at ${before[2]!.listenPeerUrls}`);
+    expect(text).not.toContain('keelctl');
+    setEntries(cluster, before);
+    await cluster.ok('up -d');
+    await expectServes(cluster);
+  });
+
+  test('says that it is empty, and where the old data is, if all members have new names', async () => {
+    await using cluster = await stoppedWithKey(['a']);
+    cluster.edit('"a"', '"b"');
+    expect(await cluster.ok('up -d')).toContain(`empty. The earlier data stays in ${join(cluster.dir, 'data', 'a')}`);
+  });
+});
