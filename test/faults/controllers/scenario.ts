@@ -177,7 +177,18 @@ function rolloutsOf(kind: Workload['kind'], size: object) {
   return scenariosOf(healthy, fc.oneof(...rollouts), steady('DELETE'));
 }
 
+/** These two need a rare start. The pods of the first stay pending while nodes go away, and the second gets no pods. */
+const pendingDaemons = scenariosOf(fc.tuple(WORKLOADS.DaemonSet), strikeNode.arbitrary, steady('POST')).map(
+  (scenario) => ({ ...scenario, fault: { does: 'lag', informer: 'pods', forMs: 20_000 } as const }),
+);
+const rejectedJobs = scenariosOf(fc.tuple(WORKLOADS.Job), fc.oneof(scale, pause), steady('PUT')).map((scenario) => ({
+  ...scenario,
+  forbidsPods: true,
+}));
+
 export const scenarios = fc.oneof(
+  weighted(1, pendingDaemons),
+  weighted(1, rejectedJobs),
   weighted(2, rolloutsOf('Deployment', { replicas: 4, minReadySeconds: 0 })),
   weighted(1, rolloutsOf('StatefulSet', { replicas: 3 })),
   weighted(1, rolloutsOf('DaemonSet', {})),
