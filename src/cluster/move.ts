@@ -5,7 +5,7 @@ import { majority } from '../base/util/majority.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 import { hasData } from './cluster-config.js';
 import type { StoredList } from './stored-members.js';
-import { isSameMember } from './stored-members.js';
+import { askStoredLists, isSameMember } from './stored-members.js';
 
 /** Whether the file gives a member the peer URL that the data has for it. A member with a new name is known by its URL. */
 function isInPlace(member: ClusterMember, { members }: StoredList): boolean {
@@ -25,6 +25,23 @@ export function mayMove(config: ClusterConfig, lists: readonly StoredList[]): bo
     lists.every((list) => list.clusterId === lists[0]!.clusterId && namesOf(list) === namesOf(config)) &&
     config.members.every(({ flags }) => flags['members-file'] === undefined) &&
     !areAllInPlace(config, lists)
+  );
+}
+
+/**
+ * The original of a copy accepts whoever runs at a peer URL of its members. If the copy kept such a URL, the move would join both clusters.
+ * @throws Error if the file keeps a stored URL, and the same cluster runs at another one
+ */
+export async function mustNotJoinOriginal(config: ClusterConfig, list: StoredList): Promise<void> {
+  const kept = config.members.filter((member) => list.members.some((stored) => isSameMember(member, stored)));
+  if (kept.length === 0) return;
+  const left = list.members.filter((stored) => !kept.some((member) => isSameMember(member, stored)));
+  const members = left.map(({ peerURLs }) => ({ ...list.of, peerUrls: peerURLs }));
+  const original = (await askStoredLists({ ...config, members })).find(({ clusterId }) => clusterId === list.clusterId);
+  if (original === undefined) return;
+  throw new Error(
+    `a cluster with the same ID runs at ${original.of.peerUrls.join()}, as the original of a copy does. ` +
+      `To keep both apart, give ${kept.map(({ name }) => name).join(', ')} new ports in ${config.file} too`,
   );
 }
 

@@ -21,7 +21,9 @@ const LINE = /^(\S+) +\| (\{"level":.*)$/s;
 const ID = /\b[0-9a-f]{8,16}\b/g;
 const ERROR_LEVELS = ['error', 'dpanic', 'panic', 'fatal'];
 /** The start of the line, or a member's name in another field, already says what these fields say. */
-const LEFT_OUT = ['level', 'ts', 'caller', 'msg', 'local-member-id', 'urls'];
+const LEFT_OUT = ['level', 'ts', 'caller', 'msg', 'local-member-id', 'urls', 'start time'];
+/** These fields come first, since the end of a line may be cut off. */
+const FIRST = ['remote-peer-id', 'error', 'time spent', 'took', 'response type', 'request'];
 
 /** A fault must cause these warnings, at its member or at the others. */
 const EFFECTS_ON_CLUSTER = [
@@ -114,6 +116,7 @@ function entryOf(json: string): LogEntry | null {
 function textOf(entry: LogEntry): string {
   const fields = Object.entries(entry)
     .filter(([name, value]) => !LEFT_OUT.includes(name) && `${value}` !== '')
+    .sort(([a], [b]) => Number(FIRST.includes(b)) - Number(FIRST.includes(a)))
     .map(([name, value]) => {
       const isNested = typeof value === 'object' && !Array.isArray(value);
       return `${name.replace(/(?<=peer|member)-id$/, '')}=${isNested ? JSON.stringify(value) : value}`;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataDirsIn, hasData } from './cluster-config.js';
 import type { LocalMembers } from './local-members.js';
-import { areAllInPlace, mayMove, whyStranded, withMembersFile } from './move.js';
+import { areAllInPlace, mayMove, mustNotJoinOriginal, whyStranded, withMembersFile } from './move.js';
 import type { StoredList, StoredMember } from './stored-members.js';
 import { askStoredLists, compareMembers } from './stored-members.js';
 
@@ -39,7 +39,10 @@ export class Startup {
     // Beside members with data, one without would begin a cluster of its own. It waits until their list is known.
     for (const { name } of old) this.#start(name);
     let lists = await this.#settledLists();
-    if (mayMove(config, lists)) lists = await this.#move();
+    if (mayMove(config, lists)) {
+      await mustNotJoinOriginal(config, lists[0]!);
+      lists = await this.#move();
+    }
     this.#hasCompared = true;
     if (this.#isStopping()) return [];
     const found = lists.length === 0 ? null : compareMembers(config, lists);

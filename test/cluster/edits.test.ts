@@ -75,6 +75,17 @@ describe('a local cluster whose file was edited', needsSystem('linux'), () => {
     expect(await ctl(original, 'get other')).toBe('');
   });
 
+  test('does not move a copy that keeps a peer URL of its running original', async () => {
+    await using original = await stoppedWithKey(['a', 'b', 'c']);
+    await original.ok('up -d');
+    await original.ok('stop c');
+    await using copy = await original.copy();
+    const [a, b, c] = entriesOf(copy);
+    setEntries(copy, [...(await withNewPorts([a!, b!])), c!]);
+    expect(await copy.refused('up -d')).toContain('give c new ports');
+    await expectServes(original);
+  });
+
   test('changes nothing, and says why, if the file has new ports and lacks a member', async () => {
     await using cluster = await stoppedWithKey(['a', 'b', 'c']);
     const before = entriesOf(cluster);
