@@ -86,7 +86,7 @@ function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly S
     } else if (stored === undefined) {
       advice = `${name} is not a member of the cluster. To make it one, run ${add}`;
     } else if (stored !== byUrl) {
-      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back until the file has exactly the cluster's members. A start then follows the new URL`;
+      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or make the file name exactly the cluster's members, so that the next start moves it`;
     } else if (stored.name && !hasData(member)) {
       advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ${stored.id} ${access}" and ${add}`;
     }

@@ -68,7 +68,7 @@ export async function mustNotServeDeletedData({ dataDir, members }: ClusterConfi
     if (!(await isListening(hostname.replace(/^\[|\]$/g, ''), Number(port || 80)))) continue;
     throw new Error(
       `${dataDir} has no data, but a program serves ${url}. A cluster whose data you have just deleted stops within seconds. ` +
-        `Otherwise end the process that "lsof -i :${port}" names, or give this cluster other ports`,
+        `Otherwise end the process that "lsof -i :${port || 80}" names, or give this cluster other ports`,
     );
   }
 }

@@ -105,7 +105,7 @@ test('the commands of docs/store/keelctl.md print what it shows', TIMEOUT, async
 
 test('the commands of docs/store/fault-tests.md print what it shows', TIMEOUT, async () => {
   const steps = adaptedSteps('docs/store/fault-tests.md', {
-    // The README's test runs all layers. This is the page's replay command, which passes without the bug.
+    // The README's test runs all layers. This is the run of the page's replay command, which passes without the planted bug.
     'npm run test:faults': {
       runs: (line) => `${line} -- --only state --seed 535203587 --runs 1`,
       prints: ['PASSED: ...'],

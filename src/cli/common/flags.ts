@@ -128,7 +128,7 @@ export class Flags {
     for (let i = 0; i < args.length; i++) {
       const arg = args[i]!;
       if (arg === '--') return { args: [...rest, ...args.slice(i + 1)], dash: rest.length };
-      // etcdctl lacks this flag, so it never takes it away from the program.
+      // etcdctl rejects --json here. Accepting it would run the program without that flag.
       if (rest.length > programAt && cut(arg)[0] === '--json')
         throw new FlagError('unknown flag: --json', 'To give a command its own flags, put -- before it.');
       if (arg.startsWith('--')) i = this.#long(args, i);

@@ -201,7 +201,11 @@ test.each([
   expect(await read(text, { format })).toHaveLength(1);
 });
 
-test.each(['a: b', '443: https', '404: /errors/404.html', 'message: hello', '404: Not Found\n410: Gone'])(
-  '%j is not taken for an HTTP error',
-  async (text) => expect(await read(text)).toHaveLength(text.split('\n').length),
-);
+test.each([
+  'a: b',
+  '{"key": "404", "value": "Not Found"}',
+  '443: https',
+  '404: /errors/404.html',
+  'message: hello',
+  '404: Not Found\n410: Gone',
+])('%j is not taken for an HTTP error', async (text) => expect(await read(text)).toHaveLength(text.split('\n').length));

@@ -12,7 +12,7 @@ export function show(line: string, subjects?: readonly LogSubject[]): void {
   if (shown !== null) process.stdout.write(`${shown}\n`);
 }
 
-/** Empties the log, so no other cluster may run in the directory. */
+/** Empties the log. The caller must know that no other cluster runs in the directory. */
 export function openLog(dataDir: string): number {
   const { O_WRONLY, O_CREAT, O_TRUNC, O_APPEND } = constants;
   return openSync(logFilePath(dataDir), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0o600);

@@ -98,12 +98,16 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
     return reportRefusal(err as Error);
   }
   if (!hasStarted) return removeUnusedCertificates?.();
-  if (hasLog) log = openLog(dataDir);
+  try {
+    if (hasLog) log = openLog(dataDir);
+  } catch (err) {
+    write(`keel: the members run without a full log: ${(err as Error).message}`);
+  }
   const clients = config.members.flatMap((member) => member.clientUrls);
   write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
   const page = pageOf(config);
   if (page !== null) write(`keel: to look at it, open ${page}`);
-  if (hasLog) write(`keel: the members' full log is in ${relative('.', logFilePath(dataDir))}`);
+  if (log !== undefined) write(`keel: the members' full log is in ${relative('.', logFilePath(dataDir))}`);
   if (note !== undefined) write(`keel: ${note}`);
   else if (kube !== null) {
     write(

@@ -110,8 +110,12 @@ export class FileReader {
         onEntry(entry);
       }
       const [only, another] = firstTwo;
-      if (format === null && only !== undefined && another === undefined && isHttpError(only))
-        throw new InputError(only.line, 'this is the error message of a failed download', this.#format ?? 'json');
+      if (format === null && only !== undefined && another === undefined && isHttpError(only)) {
+        // An export of one key may have any value, so only a flat map is rejected.
+        const guessed = this.#format ?? formatOf(this.#parse(source));
+        if (guessed === 'yaml' || guessed === 'json')
+          throw new InputError(only.line, 'this is the error message of a failed download', guessed);
+      }
     } catch (err) {
       if (
         err instanceof InputError &&
