@@ -1,31 +1,55 @@
-import type { BatchOperation, ClassicLevel } from 'classic-level';
+import type { ClassicLevel } from 'classic-level';
 import type { KvBatch } from '../../util/interfaces/env.js';
 
-type Level = ClassicLevel<Buffer, Buffer>;
+/** A native batch keeps the memory of its largest content, so a member reuses only those that have stayed this small. */
+const REUSED_BYTES_MAX = 256 << 10;
+
+/** The methods with which classic-level implements abstract-level's chained batch. Unlike the public ones, they work after a write. */
+interface NativeBatch {
+  _put(key: Buffer, value: Buffer): void;
+  _del(key: Buffer): void;
+  _clear(): void;
+  _write(options: { sync: boolean }): Promise<void>;
+  close(): Promise<void>;
+}
 
 interface LevelBatch extends Pick<KvBatch, 'put' | 'del'> {
   write(options: { sync: boolean }): Promise<void>;
 }
 
-/** Copies each row at once into memory that V8 does not count, and that only a full garbage collection frees. */
-export function chainedBatch(db: Level): LevelBatch {
-  const batch = db.batch();
-  return {
-    put: (key, value) => void batch.put(key, value),
-    del: (key) => void batch.del(key),
-    write: (options) => batch.write(options),
-  };
-}
+/**
+ * Makes the batches of a store, and reuses their native memory. V8 does not count that memory, and only a full garbage collection frees it.
+ * A load of gigabytes makes too little garbage to start one.
+ */
+export class LevelBatches {
+  readonly #db: ClassicLevel<Buffer, Buffer>;
+  readonly #free: NativeBatch[] = [];
 
-/** Hands all rows over at the write, which frees their copy. A load of gigabytes makes too little garbage to free chained batches. */
-export function listedBatch(db: Level): LevelBatch {
-  const rows: BatchOperation<Level, Buffer, Buffer>[] = [];
-  return {
-    put: (key, value, isKept) =>
-      void rows.push(
-        isKept ? { type: 'put', key, value } : { type: 'put', key: Buffer.from(key), value: Buffer.from(value) },
-      ),
-    del: (key) => void rows.push({ type: 'del', key: Buffer.from(key) }),
-    write: (options) => db.batch(rows, options),
-  };
+  constructor(db: ClassicLevel<Buffer, Buffer>) {
+    this.#db = db;
+  }
+
+  /** @param isBulk reuses the memory however large it has become */
+  create(isBulk: boolean): LevelBatch {
+    const batch = this.#free.pop() ?? (this.#db.batch() as unknown as NativeBatch);
+    let bytes = 0;
+    return {
+      put: (key, value) => {
+        bytes += key.length + value.length;
+        batch._put(key, value);
+      },
+      del: (key) => {
+        bytes += key.length;
+        batch._del(key);
+      },
+      write: async (options) => {
+        // The binding does not check this, and would crash the process.
+        if (this.#db.status !== 'open') throw new Error('the store is closed');
+        await batch._write(options);
+        batch._clear();
+        if (isBulk || bytes <= REUSED_BYTES_MAX) this.#free.push(batch);
+        else await batch.close();
+      },
+    };
+  }
 }

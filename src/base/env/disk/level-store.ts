@@ -28,7 +28,7 @@ import { nullLogger } from '../../util/interfaces/log.js';
 import { usesTrick } from '../../util/runtime/tricks.js';
 import { lockFile, secureLevelLock } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
-import { chainedBatch, listedBatch } from './level-batch.js';
+import { LevelBatches } from './level-batch.js';
 import { OpenFolder, syncFolderLater, withUsualPaths } from './open-folder.js';
 import type { RealPathGuard } from './path-guard.js';
 import { timePoolWork } from './pool-timer.js';
@@ -156,6 +156,7 @@ class LevelStore implements KvStore {
   readonly #guard: RealPathGuard | undefined;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
+  readonly #batches: LevelBatches;
   readonly #uncached = Object.freeze({ ...this.#key, fillCache: false });
   /** Options of point reads, which depend on the size of the rows that were read last. */
   #reading: { readonly keyEncoding: 'buffer'; readonly valueEncoding: 'buffer' } = this.#key;
@@ -177,6 +178,7 @@ class LevelStore implements KvStore {
     this.#db = db;
     this.#guard = guard;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
+    this.#batches = new LevelBatches(db);
     this.#folder = folder;
     this.#release = release;
     this.#options = options;
@@ -206,7 +208,7 @@ class LevelStore implements KvStore {
   }
 
   newBatch(isBulk = false): KvBatch {
-    const batch = isBulk ? listedBatch(this.#db) : chainedBatch(this.#db);
+    const batch = this.#batches.create(isBulk);
     return {
       put: batch.put,
       del: batch.del,

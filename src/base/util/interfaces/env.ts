@@ -219,7 +219,7 @@ export interface KvStore {
   getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void;
   /**
    * Creates a batch, which may be filled over several turns. Invisible to reads until its write.
-   * @param isBulk frees its memory with its write, at more CPU time for each row. `isKept` of its `put` then holds for the key too
+   * @param isBulk keeps the batch's memory for the next batch, however large it is, until the store closes
    */
   newBatch(isBulk?: boolean): KvBatch;
   /** Iterates over rows with gte <= key < lt in key order, as of this call. */

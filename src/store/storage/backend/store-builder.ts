@@ -6,7 +6,7 @@ import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';
 
 /** Bytes of rows in one batch. Each batch costs up to three fsyncs. */
 const BATCH_BYTES = 8 << 20;
-/** Limits of a bulk batch, which must fit in a small container's memory. Each row takes a few hundred bytes of the heap. */
+/** Limits of a bulk batch, which must fit in a small container's memory. */
 const BULK_BYTES = 2 << 20;
 const BULK_ROWS = 8000;
 const MEMORY_BYTES_FIRST = 16 << 10;

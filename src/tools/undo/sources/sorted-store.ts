@@ -45,7 +45,7 @@ export class SortedStore {
     const batch = this.#store.newBatch(true);
     for (const [name, value] of this.#pending) {
       if (value === null) batch.del(bytesOf(name));
-      else batch.put(bytesOf(name), value, true);
+      else batch.put(bytesOf(name), value);
     }
     await done((cb) => batch.write({ sync: true }, cb));
     this.#pending.clear();

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { LevelStores } from '../../../../src/base/env/disk/level-store.js';
 import type { IoError, KvRow, KvStore } from '../../../../src/base/util/interfaces/env.js';
@@ -57,6 +58,43 @@ test('each next() of a scan is limited in bytes, and the scan is complete', asyn
   expect(first.length).toBeLessThan(10);
   expect((await all(scan, 1000)).length).toBe(50 - first.length);
   scan.close();
+});
+
+test('a batch writes only its own changes, whichever batches were filled or written before it', async () => {
+  const change = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.option(fc.constantFrom(1, 1000, 300_000)));
+  const batch = fc.record({
+    isBulk: fc.boolean(),
+    isWritten: fc.boolean(),
+    changes: fc.array(change, { maxLength: 3 }),
+  });
+  const store = await open();
+  const sizes = new Map<string, number | null>();
+  // The batches of a group are all filled before the first of them is written.
+  const property = fc.asyncProperty(fc.array(batch, { maxLength: 3 }), async (group) => {
+    const filled = group.map(({ isBulk, changes }) => {
+      const made = store.newBatch(isBulk);
+      for (const [key, size] of changes) {
+        if (size === null) made.del(b(key));
+        else made.put(b(key), Buffer.alloc(size));
+      }
+      return made;
+    });
+    for (const [i, { isWritten, changes }] of group.entries()) {
+      if (!isWritten) continue;
+      await wait((cb) => filled[i]!.write({ sync: false }, (err) => cb(err)));
+      for (const [key, size] of changes) sizes.set(key, size);
+      for (const [key, size] of sizes) expect(store.getSync(b(key))?.length ?? null).toBe(size);
+    }
+  });
+  await fc.assert(property);
+});
+
+test('a batch that is written after its store has closed fails, and does not crash the process', async () => {
+  const store = await open();
+  const batch = store.newBatch();
+  batch.put(b('a'), b('1'));
+  await close(store);
+  await expect(wait((cb) => batch.write({ sync: true }, (err) => cb(err)))).rejects.toThrow('the store is closed');
 });
 
 test('compacting an empty range moves rows from the log to tables', async () => {

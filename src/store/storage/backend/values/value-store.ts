@@ -146,7 +146,7 @@ export class ValueStore implements KvStore {
           large.puts.push({ id, value: isKept === true ? value : Buffer.from(value) });
         } else {
           forget(key);
-          batch.put(key, value, isBulk && isKept);
+          batch.put(key, value);
         }
       },
       del: (key, valueBytes = 0) => {

@@ -72,14 +72,10 @@ describe('a batch', () => {
     expect(rig.files).toEqual({ 1: [written] });
   });
 
-  test.each([
-    [undefined, true, false],
-    [true, false, false],
-    [true, true, true],
-  ])('lets LevelDB keep a small row only in a bulk batch (isBulk %s, isKept %s)', (isBulk, isKept, expected) => {
+  test.each([false, true])('makes the same kind of batch in LevelDB (isBulk %s)', (isBulk) => {
     const rig = new ValueRig();
-    writeBatch(rig, (batch) => batch.put(keyOf(1), b('small'), isKept), isBulk);
-    expect(rig.batches).toMatchObject([{ isBulk: isBulk === true, rows: [{ isKept: expected }] }]);
+    writeBatch(rig, (batch) => batch.put(keyOf(1), b('small')), isBulk);
+    expect(rig.batches).toMatchObject([{ isBulk }]);
   });
 
   test('counts the bytes of deleted large rows for the file that has them', () => {
