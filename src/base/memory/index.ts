@@ -1,4 +1,5 @@
 export { Admission, type AdmissionLimits } from './admission.js';
+export { Age } from './age.js';
 export { MemoryBudget } from './budget.js';
 export { ClientMonitor } from './client-monitor.js';
 export { ClientReader, type SendQueue, TRUNCATED_BYTES } from './client-reader.js';

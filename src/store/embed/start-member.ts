@@ -41,6 +41,7 @@ import {
   TCP_ONLY,
   TlsWait,
 } from '../server/index.js';
+import { MEMTABLE_BYTES_MAX } from '../storage/backend/index.js';
 import { warnOfBackupMemory } from './backup-budget.js';
 import { checkBackup } from './backup-check.js';
 import { discoverCluster } from './discovery.js';
@@ -84,10 +85,6 @@ export interface RunningMember {
 
 /** Time that open unary calls get to finish after a stop was requested, in ms. Without a quorum they would run to their timeout of 7 s. */
 const DRAIN_MS = 3000;
-/** LevelDB's buffers stay small, because the allocator keeps their peak for each thread of the pool. */
-const MEMTABLE_BYTES_MAX = 8 << 20;
-/** Each start draws a size. All members get the same writes, so with equal memtables they would all compact at the same moment. */
-const MEMTABLE_BYTES_MIN = 6 << 20;
 /** The block cache serves neighbouring rows. The rows that are read often are in the row cache, which can follow the load. */
 const BLOCK_CACHE_BYTES_MAX = 2 << 20;
 
@@ -114,10 +111,13 @@ export async function startMemberOn(
   const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });
+  // LevelDB's buffers stay small, because the allocator keeps their peak for each thread of the pool.
+  const memtableBytes = Math.floor(Math.min(buffer, MEMTABLE_BYTES_MAX));
   const env = makeEnv({
     guardsPaths: true,
     level: {
-      writeBufferSize: Math.min(buffer, randomInt(MEMTABLE_BYTES_MIN, MEMTABLE_BYTES_MAX)),
+      // Each start draws a size. All members get the same writes, so with equal memtables they would all compact at the same moment.
+      writeBufferSize: memtableBytes - randomInt(memtableBytes >> 2),
       cacheSize: Math.min(buffer, BLOCK_CACHE_BYTES_MAX),
       scanBytesMax: Math.ceil(buffer / 4),
     },

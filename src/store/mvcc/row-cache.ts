@@ -1,3 +1,4 @@
+import { Age } from '../../base/memory/index.js';
 import { Slab } from '../../base/wire/slab.js';
 
 /** Memory of a Buffer beside its bytes. */
@@ -11,8 +12,6 @@ const SLACK_BYTES = 1 << 20;
 const REPACK_PLACES = 16;
 /** The hand that follows the time visits every slot once in this time. */
 const AGING_MS = 15_000;
-/** Seconds that an unread row stays. A client that lists once a minute still finds its rows. */
-const UNREAD_SECONDS_MAX = 70;
 
 /**
  * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
@@ -32,6 +31,7 @@ export class RowCache {
   /** The second in which each row was added or last read. */
   #usedAt = new Uint32Array(PLACES_MIN);
   #second = 0;
+  readonly #age = new Age('rows');
   #agedAt = 0;
   /** Holds copies of the cached rows, because the original buffers share their memory with rows that are not cached. */
   readonly #slab = new Slab();
@@ -90,13 +90,20 @@ export class RowCache {
     const to = handAt(now);
     this.#agedAt = now;
     this.#second = Math.floor(now / 1000);
-    for (let hand = from; hand < to && this.#length > 0; hand++) {
-      const place = hand % places;
-      const isUnread = this.#second - this.#usedAt[place]! > UNREAD_SECONDS_MAX;
-      if (isUnread && this.#rows[place] !== null) this.#clear(place);
-    }
+    this.#age.tick(now, this.#second);
+    this.#evictOld(from, to);
     this.#repack(to - from);
-    if (places > PLACES_MIN && this.#length * 16 < places) this.#rehash(places / 2);
+    if (places === PLACES_MIN || this.#length * 16 >= places) return;
+    // A new table would put some old rows behind the hand.
+    this.#evictOld(0, places);
+    this.#rehash(places / 2);
+  }
+
+  #evictOld(from: number, to: number): void {
+    for (let hand = from; hand < to && this.#length > 0; hand++) {
+      const place = hand % this.#rows.length;
+      if (this.#rows[place] !== null && this.#usedAt[place]! < this.#age.old) this.#clear(place);
+    }
   }
 
   #find(main: number, sub: number): number {

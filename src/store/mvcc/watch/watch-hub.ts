@@ -1,3 +1,4 @@
+import { Age } from '../../../base/memory/index.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { MemorySizes, WatchSink, WatchStreamOptions } from '../types.js';
@@ -28,7 +29,7 @@ const LIVE_EVENTS_MAX = 100_000;
 const TURN_EVENTS_MAX = 10_000;
 /** Bytes of the event log while no watcher is late. Events that are dropped this soon cost no full garbage collection. */
 const SYNCED_LOG_BYTES = 512 << 10;
-/** Events that have been in the event log for a whole sweep are dropped, until it is no larger than this. */
+/** Old events are dropped until the event log is no larger than this. */
 const OLD_LOG_BYTES = 64 << 10;
 /** Interval at which memory and pins are taken from watchers that do not read, ms. */
 const SWEEP_MS = 1000;
@@ -64,7 +65,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   #hasEnded = false;
   #now = 0;
   #sweptAt = 0;
-  #revisionAtSweep = 0;
+  readonly #age = new Age('events');
   /** The count of sent events at the end of the last step. */
   #sentAtStep = 0;
 
@@ -243,12 +244,11 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
   tick(now: number): void {
     this.#now = now;
     for (const stream of this.#streams) stream.tick(now);
+    if (this.#age.tick(now, this.revision)) this.log.trim(OLD_LOG_BYTES, this.#age.old);
     if (now - this.#sweptAt < SWEEP_MS) return;
     this.#sweptAt = now;
     this.#retention.sweep(now);
     this.#catchUp.sweep();
-    this.log.trim(OLD_LOG_BYTES, this.#revisionAtSweep);
-    this.#revisionAtSweep = this.revision;
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { MemoryBudget } from '../../../base/memory/index.js';
+import { Age } from '../../../base/memory/index.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { PeerHub } from '../../peer/index.js';
@@ -7,8 +8,6 @@ import type { Wal, WalCursor } from '../../storage/wal/index.js';
 
 /** Bytes of applied entries that stay in memory although no follower needs them. */
 const REPLICATED_BYTES_MAX = 512 << 10;
-/** Entries that a connected follower still lacks stay in memory for at least this time, and at most twice as long. */
-const RECENT_MS = 5000;
 
 export interface TrimmedLogParts {
   readonly log: Logger;
@@ -37,8 +36,8 @@ export class TrimmedLog implements OlderLog {
   #terms: { readonly index: number; readonly term: number }[] = [];
   /** Bytes of entries left in raft's memory after the last attempt to trim. */
   #left = 0;
-  /** The applied index at the last two moments that were RECENT_MS apart. */
-  #recent = { earlier: 0, later: 0, at: 0 };
+  /** Entries that a connected follower still lacks stay in memory until they are old. */
+  readonly #age = new Age('entries');
   readonly #cursors = new Map<bigint, WalCursor>();
   /** Followers for which entries were read in this turn. */
   readonly #served = new Set<bigint>();
@@ -101,9 +100,7 @@ export class TrimmedLog implements OlderLog {
   }
 
   tick(now: number): void {
-    if (now - this.#recent.at < RECENT_MS) return;
-    this.#recent = { earlier: this.#recent.later, later: this.appliedIndex, at: now };
-    this.#left = 0;
+    if (this.#age.tick(now, this.appliedIndex)) this.#left = 0;
   }
 
   turnEnded(): void {
@@ -119,7 +116,7 @@ export class TrimmedLog implements OlderLog {
     // The log is trimmed in steps, since each step copies raft's list of entries.
     if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
     const forced = raft.compactableTo((pools.caches / 2) * scale);
-    const unneeded = Math.max(this.#replicated(), this.#recent.earlier);
+    const unneeded = Math.max(this.#replicated(), this.#age.old);
     this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), unneeded)));
     // If entries stayed only because they are not applied and synced yet, try again next turn, even if no new entries arrive.
     this.#left = forced === raft.appliedStableIndex && forced < raft.commitIndex ? 0 : raft.logBytes;

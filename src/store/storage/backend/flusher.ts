@@ -1,3 +1,4 @@
+import { Age } from '../../../base/memory/index.js';
 import { diskTimes } from '../../../base/util/collections/histogram.js';
 import type {
   Clock,
@@ -21,13 +22,11 @@ import type { BackendOptions } from './options.js';
 import type { Overlay } from './overlay.js';
 import { rowCrc } from './row.js';
 
-/**
- * Once LevelDB's log, and so its memtable, holds this many bytes, they are written to a table after REST_MS without a flush, or with the
- * first flush that comes MEMTABLE_MS after the last such table.
- */
+/** Once LevelDB's log, and so its memtable, holds this many bytes, they are written to a table after REST_MS without a flush, or when old. */
 const REST_BYTES = 2 << 20;
 const REST_MS = 2000;
-const MEMTABLE_MS = 30_000;
+/** No member's memtable is larger. So once this many bytes have followed a row, LevelDB has itself written the row to a table. */
+export const MEMTABLE_BYTES_MAX = 8 << 20;
 /**
  * Once this many bytes of rows are waiting, a flush waits only a tenth of its usual time. The fixed costs of a flush no longer matter at
  * that size, and rows that stay in memory for long are freed only by a full garbage collection.
@@ -75,9 +74,10 @@ export class Flusher {
   /** Last flush known to be in LevelDB's tables, not only in its log. */
   #tableFlush: number;
   #movingLog = false;
-  /** Bytes flushed since we last made LevelDB write its log to a table. */
-  #logBytes = 0;
-  #movedAt: number;
+  /** Bytes of all flushes so far, and their total when we last made LevelDB write its log to a table. */
+  #totalBytes = 0;
+  #movedBytes = 0;
+  readonly #age = new Age('memtable');
   #restTimer: TimerHandle | null = null;
 
   /** Whether an apply was closed since the last freeze. */
@@ -96,7 +96,6 @@ export class Flusher {
 
   constructor(env: Env, loaded: Loaded, overlay: Overlay, options: BackendOptions, owner: FlusherOwner) {
     this.#clock = env.clock;
-    this.#movedAt = env.clock.now();
     this.#timers = env.timers;
     this.#log = env.log.with({ caller: 'store/storage/backend/flusher.ts' });
     this.#options = options;
@@ -233,7 +232,7 @@ export class Flusher {
     this.#dirty = false;
     this.#clearTimers();
     const { counters: state, confState } = this.#owner.state();
-    this.#logBytes += this.#overlay.activeBytes;
+    this.#totalBytes += this.#overlay.activeBytes;
     const layer = this.#overlay.freeze();
     this.#inFlightWaiters = this.#nextWaiters;
     this.#nextWaiters = [];
@@ -304,9 +303,11 @@ export class Flusher {
   #maybeMoveLog(): void {
     const { flush, window } = this.#flushed;
     const hasManyNumbers = flush - Math.max(window, this.#tableFlush + 1) >= this.#options.numbersMax;
-    const hasManyRows = this.#logBytes >= REST_BYTES && !this.#closed;
-    const isOld = this.#clock.now() - this.#movedAt >= MEMTABLE_MS;
-    if (hasManyNumbers || (hasManyRows && isOld && !this.#paused)) this.#moveLog();
+    const hasManyRows = this.#totalBytes - this.#movedBytes >= REST_BYTES && !this.#closed;
+    this.#age.tick(this.#clock.now(), this.#totalBytes);
+    const { old } = this.#age;
+    const hasOldRows = old > this.#movedBytes && this.#totalBytes - old < MEMTABLE_BYTES_MAX;
+    if (hasManyNumbers || (hasManyRows && hasOldRows && !this.#paused)) this.#moveLog();
     else if (hasManyRows) {
       this.#restTimer = this.#timers.set(REST_MS, () => {
         this.#restTimer = null;
@@ -318,8 +319,7 @@ export class Flusher {
   #moveLog(): void {
     if (this.#movingLog) return;
     this.#movingLog = true;
-    this.#logBytes = 0;
-    this.#movedAt = this.#clock.now();
+    this.#movedBytes = this.#totalBytes;
     const { flush } = this.#flushed;
     const store = this.#store;
     store.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {

@@ -2,6 +2,7 @@ export type { Backend, BackendCursor, BackendPin, BackendView } from './backend.
 export { BUCKET_MAX, BUCKET_NAMES, Bucket } from './bucket.js';
 export type { BackendErrorCode } from './errors.js';
 export { BackendError } from './errors.js';
+export { MEMTABLE_BYTES_MAX } from './flusher.js';
 export type { Owner } from './keel-file.js';
 export { readKeelFile } from './keel-file.js';
 export { MemoryBackend } from './memory-backend.js';

@@ -319,6 +319,15 @@ describe("LevelDB's log", () => {
     expect(rig.timers.size).toBe(0);
   });
 
+  test('is left to LevelDB while heavy writes keep replacing the memtable', () => {
+    const made = setUp();
+    for (let second = 0; second < 100; second++) {
+      made.rig.pass(1000);
+      writeMuch(made);
+    }
+    expect(made.rig.take('compact')).toEqual([]);
+  });
+
   test('goes to a table within half a minute of 2 MiB, even if the flushes never pause', () => {
     const made = setUp();
     const { rig, flushRow } = made;
