@@ -44,7 +44,7 @@ export interface RaftConfig {
   readonly rng: RaftRng;
   /** Runs a pre-vote before each election (thesis 9.6). Needs checkQuorum. Default true. */
   readonly preVote?: boolean;
-  /** A leader without a quorum steps down, and followers of a live one refuse votes (thesis 6.2, 4.2.3). Default true. */
+  /** A leader without a quorum steps down, and the followers of a live leader ignore vote requests (thesis 6.2, 4.2.3). Default true. */
   readonly checkQuorum?: boolean;
   /** Maximum bytes of entries in one MsgApp; one entry always fits. Default 1 MiB. */
   readonly maxAppendBytes?: number;
@@ -63,7 +63,7 @@ export interface RaftConfig {
   readonly olderLog?: OlderLog | null;
   /** Returns what this member appends when it becomes the leader: after the empty entry, and before any proposal. Default: nothing. */
   readonly firstEntries?: () => readonly Buffer[];
-  /** Receives each decision as text. Null costs nothing. Default null. */
+  /** Receives each decision as text. With null, which is the default, no text is made. */
   readonly tracer?: ((text: string) => void) | null;
 }
 

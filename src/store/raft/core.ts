@@ -1,8 +1,11 @@
 import { assert } from '../../base/util/assert.js';
 import type { ResolvedConfig } from './config.js';
 import { Entry, EntryType } from './entry.js';
+import { LazyReplication } from './lazy-replication.js';
 import { RaftLog } from './log.js';
+import { LostEntries } from './lost-entries.js';
 import { Message, MessageKind } from './message.js';
+import { QuickFailover } from './quick-failover.js';
 import { ReadRounds } from './reads.js';
 import { ProgressState } from './status.js';
 import { Tracker } from './tracker.js';
@@ -12,71 +15,62 @@ import { NONE, Role } from './types.js';
 const EMPTY = Buffer.alloc(0);
 
 /**
- * State of one member and its role changes. The handlers of messages and ticks are in follower.ts, election.ts,
- * leader.ts, replication.ts and read-index.ts; other folders use `Raft`.
+ * The state of one member, and its changes of role. The handlers in follower.ts, election.ts, leader.ts and replication.ts get it as `r`.
+ * Other directories use `Raft`.
  */
 export class Core {
   readonly id: NodeId;
   readonly config: ResolvedConfig;
   readonly trace: ((text: string) => void) | null;
-  readonly log: RaftLog;
-  readonly tracker: Tracker;
-  readonly reads = new ReadRounds();
 
-  // Together with log.committed, these two fields are the hard state, which is persisted.
+  // --- the state of the paper's Figure 2 ---
+
+  /** currentTerm. It is persisted with `vote` and the commit index, as the hard state. */
   term: number;
+  /** votedFor. */
   vote: NodeId;
-
+  /** log[], with commitIndex and lastApplied. */
+  readonly log: RaftLog;
+  /** The configuration, with nextIndex[] and matchIndex[] as the `next` and `match` of each member. */
+  readonly tracker: Tracker;
   role: Role = Role.Follower;
   leader: NodeId = NONE;
-  /** Ticks since the last message of the leader or the start of our campaign; as leader, since the last quorum check. */
+  /** Ticks since the last message of the leader or the start of our campaign. A leader counts from its last quorum check. */
   electionElapsed = 0;
+  /** It is at least electionTicks and less than twice that, except during a quick failover. */
+  electionTimeout = 0;
   /** Leader: ticks since the last heartbeats. */
   heartbeatElapsed = 0;
-  /** electionTicks <= electionTimeout < 2 * electionTicks; shorter while `eagerCampaigns` > 0. */
-  electionTimeout = 0;
-  /** The leader's process is probably gone (peerDown), so its lease no longer keeps us from voting. */
-  leaderDown = false;
-  /** Campaigns left that start after a short timeout, because peerDown() reported the leader. */
-  eagerCampaigns = 0;
-  /** TimeoutNow arrived before committed configuration changes were applied: campaign once they are. */
-  campaignWhenApplied = false;
-  /** Random number that identifies this run of the process if the disk has lost entries, else 0. */
-  readonly session: number;
-  /** No vote is given until the server calls `voteAgain`. */
-  withheld: boolean;
-  /** Leader: target of a leadership transfer, or NONE. Proposals are refused during a transfer. */
+
+  // --- from the thesis: reads (6.4), leadership transfer (3.10) and changes of members (4) ---
+
+  readonly reads = new ReadRounds();
+  /** Leader: the target of a leadership transfer, or NONE. Proposals are rejected during a transfer. */
   leadTransferee: NodeId = NONE;
+  /** TimeoutNow arrived before committed configuration changes were applied, so we campaign once they are. */
+  campaignWhenApplied = false;
+  /** Leader: no configuration change may be proposed before this index is applied. */
+  pendingConfIndex = 0;
   /**
    * Leader: the commit index at which we stopped being a voter, or 0 while we are a voter. We keep leading until a voter with our whole log
    * knows that the change is committed. Meanwhile we accept no proposals and do not count toward the quorum.
    */
   leavingIndex = 0;
-  /** Leader: no configuration change may be proposed before this index is applied. */
-  pendingConfIndex = 0;
-  /** Leader: some member may need an append. Sent when the next Ready is taken. */
-  mustReplicate = false;
-  /** Leader: members without local clients get only the entries that the quorum needs from them, unless `heldIsDue`. */
-  replicatesLazily = false;
-  /** Leader: the next appends carry the entries and the commit index that lazy replication has held back. */
-  heldIsDue = false;
-  /** No client watches or reads at this member. Its acknowledgements say so. */
-  hasNoLocalClients = false;
-  /** Highest index at which an append of this term's leader has matched our log, in this process. */
-  matched = 0;
-  /** Commit index of this term's last heartbeat. The leader thereby claims that we have acknowledged its log up to that index. */
-  claimed = 0;
-  /** We have rejected an append at or below `claimed` since the last heartbeat. */
-  hasRejectedClaim = false;
-  /** A claim that has proved false, because the disk has lost acknowledged entries. It is 0 if this term has had none. */
-  falseClaim = 0;
-  /** This term's leader lacks an entry that we have committed. Only old copies of disks can have elected such a leader. */
-  leaderLacksCommitted = false;
 
+  // --- Keel's extensions ---
+
+  readonly lostEntries: LostEntries;
+  readonly quickFailover: QuickFailover = new QuickFailover(this);
+  readonly lazyReplication: LazyReplication = new LazyReplication(this);
+
+  // --- the work for the next Ready ---
+
+  /** Leader: some member may need an append, which is made when the next Ready is taken. */
+  mustReplicate = false;
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
   readStates: ReadState[] = [];
-  /** Term of the campaign begun since the last Ready, else 0. Our own vote counts once that Ready is durable. */
+  /** The term of the campaign that has begun since the last Ready, else 0. Our own vote counts once that Ready is durable. */
   candidateTerm = 0;
 
   constructor(config: ResolvedConfig) {
@@ -101,8 +95,7 @@ export class Core {
     this.log.commitTo(this.log.confChangesProveCommitted());
     this.tracker = new Tracker(initial.confState, config.maxInflightMessages, config.maxInflightBytes);
     const isAlone = this.tracker.voterCount === 1 && this.tracker.isVoter(this.id) && initial.hasPeers !== true;
-    this.withheld = initial.withholdVote === true && !isAlone;
-    this.session = this.withheld ? config.rng.below(0x7fff_ffff) + 1 : 0;
+    this.lostEntries = new LostEntries(config, this.log, initial.withholdVote === true && !isAlone);
     this.#resetTimer();
   }
 
@@ -118,7 +111,7 @@ export class Core {
   /** Starts a pre-vote, which changes neither term nor vote (thesis 9.6). */
   becomePreCandidate(): void {
     assert(this.role !== Role.Leader, 'raft: a leader does not campaign');
-    if (this.eagerCampaigns > 0) this.eagerCampaigns--;
+    this.quickFailover.countCampaign();
     this.role = Role.PreCandidate;
     this.leader = NONE;
     this.electionElapsed = 0;
@@ -127,9 +120,10 @@ export class Core {
     this.trace?.(`becomes pre-candidate in term ${this.term}`);
   }
 
+  /** Begins a new term, and votes for this member. */
   becomeCandidate(): void {
     assert(this.role !== Role.Leader, 'raft: a leader does not campaign');
-    this.eagerCampaigns = 0;
+    this.quickFailover.end();
     this.#reset(this.term + 1);
     this.role = Role.Candidate;
     this.vote = this.id;
@@ -160,15 +154,12 @@ export class Core {
     if (term !== this.term) {
       this.term = term;
       this.vote = NONE;
-      this.matched = 0;
-      this.claimed = 0;
-      this.falseClaim = 0;
-      this.leaderLacksCommitted = false;
+      this.lostEntries.termChanged();
     }
     this.leader = NONE;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
-    this.leaderDown = false;
+    this.quickFailover.isLeaderDown = false;
     this.campaignWhenApplied = false;
     this.leadTransferee = NONE;
     this.pendingConfIndex = 0;
@@ -180,11 +171,9 @@ export class Core {
   }
 
   #resetTimer(): void {
-    const ticks = this.config.electionTicks;
-    if (this.eagerCampaigns > 0) {
-      // Two ticks for each voter, so that they campaign one after the other.
-      this.electionTimeout = Math.min(2 * this.tracker.voterCount, ticks);
-    } else this.electionTimeout = ticks + this.config.rng.below(ticks);
+    const { electionTicks, rng } = this.config;
+    if (this.quickFailover.isActive) this.electionTimeout = this.quickFailover.timeoutTicks;
+    else this.electionTimeout = electionTicks + rng.below(electionTicks);
   }
 
   /** Restarts the election timer after a message of the leader of our term. */
@@ -195,14 +184,14 @@ export class Core {
       () => `raft: both ${name(this.leader)} and ${name(from)} lead term ${this.term}`,
     );
     const hasJustElectedIt = this.role === Role.Follower && this.vote === from && this.leader === NONE;
-    // Draw a new timeout. A voter's old timeout was longer than the winner's, and keeping it would delay the next election.
-    if (this.eagerCampaigns > 0 || hasJustElectedIt) {
-      this.eagerCampaigns = 0;
+    // Draw a new timeout after an election. Our old timeout has lost against the winner's, so it is long and would delay the next election.
+    if (this.quickFailover.isActive || hasJustElectedIt) {
+      this.quickFailover.end();
       this.#resetTimer();
     }
     if (this.role !== Role.Follower) this.becomeFollower(this.term, from);
     this.leader = from;
-    this.leaderDown = false;
+    this.quickFailover.isLeaderDown = false;
     this.campaignWhenApplied = false;
     this.electionElapsed = 0;
   }
@@ -211,15 +200,7 @@ export class Core {
 
   /** Whether this member may campaign. */
   get promotable(): boolean {
-    return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.withheld;
-  }
-
-  /** Leader: suspends lazy replication to `id` for an election timeout, since a client waits at that member. */
-  waits(id: NodeId): void {
-    const p = this.tracker.get(id);
-    if (p === undefined) return;
-    p.waiting = this.config.electionTicks;
-    if (p.sentCommit < this.log.committed || p.next <= this.log.lastIndex) this.mustReplicate = true;
+    return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.lostEntries.withholdsVote;
   }
 
   /** Leader: an entry of our term is committed, so our commit index covers all earlier terms. */
@@ -248,7 +229,7 @@ export class Core {
     const index = this.tracker.quorumMatch();
     if (index <= this.log.committed || this.log.term(index) !== this.term) return false;
     this.log.commitTo(index);
-    for (const p of this.tracker.peers) p.isInQuorum = !p.isLearner && p.match >= index;
+    this.lazyReplication.rememberQuorum(index);
     this.mustReplicate = true;
     return true;
   }

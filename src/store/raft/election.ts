@@ -5,8 +5,19 @@ import { MessageKind } from './message.js';
 import { VoteResult } from './quorum.js';
 import { NONE, Role } from './types.js';
 
-/** Message.context of a vote request in a leadership transfer. The leader's lease does not forbid such a vote. */
-export const FOR_TRANSFER = 1;
+/** A follower or a candidate starts an election when its timeout has passed (paper, Figure 2). */
+export function tickElection(r: Core): void {
+  // Our vote requests are still waiting for the disk. A slow disk must delay the election, not start another election.
+  if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
+  r.electionElapsed++;
+  if (r.electionElapsed < r.electionTimeout) return;
+  // A member forgets a silent leader when it campaigns. A member that never campaigns must forget it here.
+  const neverCampaigns = r.lostEntries.withholdsVote || r.tracker.get(r.id)?.isLearner === true;
+  if (neverCampaigns && r.leader !== NONE) r.becomeFollower(r.term, NONE);
+  if (!r.promotable) return;
+  r.electionElapsed = 0;
+  maybeCampaign(r);
+}
 
 /** Starts an election, if this member may campaign now. */
 export function maybeCampaign(r: Core, { transfer = false } = {}): void {
@@ -28,19 +39,20 @@ export function maybeCampaign(r: Core, { transfer = false } = {}): void {
 
 function campaignPreVote(r: Core): void {
   r.becomePreCandidate();
-  askForVotes(r, MessageKind.PreVote, r.term + 1, 0);
+  askForVotes(r, MessageKind.PreVote, r.term + 1);
   // Count our own pre-vote at once: it changes neither term nor vote, so it need not wait for the disk.
   r.tracker.recordVote(r.id, true);
   countVotes(r);
 }
 
+/** Converts to candidate (paper, Figure 2): a new term, our own vote, a new timeout, and a request to each voter. */
 function campaign(r: Core, transfer: boolean): void {
   r.becomeCandidate();
   // Our own vote is counted by Raft.persisted(), when it is durable.
-  askForVotes(r, MessageKind.Vote, r.term, transfer ? FOR_TRANSFER : 0);
+  askForVotes(r, MessageKind.Vote, r.term, { transfer });
 }
 
-function askForVotes(r: Core, kind: MessageKind, term: number, context: number): void {
+function askForVotes(r: Core, kind: MessageKind, term: number, { transfer = false } = {}): void {
   for (const p of r.tracker.peers) {
     if (p.id === r.id || p.isLearner) continue;
     const m = r.message(kind, p.id);
@@ -49,12 +61,12 @@ function askForVotes(r: Core, kind: MessageKind, term: number, context: number):
     m.logTerm = r.log.lastTerm;
     m.commit = r.log.committed;
     m.commitTerm = Math.max(r.log.term(r.log.committed), 0);
-    m.context = context;
+    m.isForTransfer = transfer;
     r.send(m);
   }
 }
 
-/** Ends the campaign if the recorded votes decide it. */
+/** Ends the campaign if the recorded votes decide it. A candidate with the votes of a majority becomes the leader. */
 export function countVotes(r: Core): void {
   const result = r.tracker.voteResult();
   if (result === VoteResult.Pending) return;
@@ -94,34 +106,43 @@ function learnCommit(r: Core, index: number, term: number): void {
  * returns from a partition cannot depose the leader (thesis 4.2.3).
  */
 export function inLease(r: Core): boolean {
-  return r.config.checkQuorum && r.leader !== NONE && !r.leaderDown && r.electionElapsed < r.config.electionTicks;
+  return (
+    r.config.checkQuorum &&
+    r.leader !== NONE &&
+    !r.quickFailover.isLeaderDown &&
+    r.electionElapsed < r.config.electionTicks
+  );
 }
 
-/** Answers a request for a vote or pre-vote. Learners vote too: they may have been promoted without knowing it yet. */
+/**
+ * The receiver of RequestVote (paper, Figure 2), and of a pre-vote. `step` has applied rule 1, which rejects an earlier term.
+ * Learners vote too: they may have been promoted without knowing it yet.
+ */
 export function handleVote(r: Core, m: Message): void {
   const isPre = m.kind === MessageKind.PreVote;
-  const free = r.vote === m.from || (r.vote === NONE && r.leader === NONE) || (isPre && m.term > r.term);
-  const grant = free && !r.withheld && r.log.isUpToDate(m.index, m.logTerm);
-  r.trace?.(
-    `${grant ? 'grants' : 'refuses'} ${name(m.from)} the ${isPre ? 'pre-vote' : 'vote'} for term ${m.term}` +
-      (grant ? '' : r.withheld ? ': our vote is withheld' : free ? ': our log is better' : ': our vote is given'),
-  );
+  // Rule 2: grant the vote if no other candidate has it, and the candidate's log is at least as up to date as ours.
+  const isFree = r.vote === m.from || (r.vote === NONE && r.leader === NONE) || (isPre && m.term > r.term);
+  const grant = isFree && !r.lostEntries.withholdsVote && r.log.isUpToDate(m.index, m.logTerm);
+  r.trace?.(describeVote(r, m, { grant, isFree }));
+  if (grant && !isPre) {
+    r.vote = m.from;
+    r.electionElapsed = 0;
+  }
+  learnCommit(r, m.commit, m.commitTerm);
   const resp = r.message(isPre ? MessageKind.PreVoteResp : MessageKind.VoteResp, m.from);
   resp.reject = !grant;
-  learnCommit(r, m.commit, m.commitTerm);
+  // A granted pre-vote names the term that was asked for, which we have not entered.
+  if (grant) resp.term = m.term;
   resp.commit = r.log.committed;
   resp.logTerm = Math.max(r.log.term(resp.commit), 0);
-  if (grant) {
-    resp.term = m.term;
-    if (!isPre) {
-      r.electionElapsed = 0;
-      r.vote = m.from;
-    }
-  }
   r.send(resp);
-  if (isPre && free && !grant && r.leaderDown && r.eagerCampaigns > 0 && r.role === Role.Follower) {
-    // Campaign two ticks sooner: the voter that campaigned before us after the leader went down lacks entries.
-    r.electionTimeout -= 2;
-    if (r.electionElapsed >= r.electionTimeout) maybeCampaign(r);
-  }
+  const candidateLacksEntries = isPre && isFree && !grant;
+  if (candidateLacksEntries && r.quickFailover.skipTurn()) maybeCampaign(r);
+}
+
+function describeVote(r: Core, m: Message, { grant, isFree }: { grant: boolean; isFree: boolean }): string {
+  const vote = `${name(m.from)} the ${m.kind === MessageKind.PreVote ? 'pre-vote' : 'vote'} for term ${m.term}`;
+  if (grant) return `grants ${vote}`;
+  if (r.lostEntries.withholdsVote) return `refuses ${vote}: our vote is withheld`;
+  return `refuses ${vote}: ${isFree ? 'our log is better' : 'our vote is given'}`;
 }

@@ -2,33 +2,28 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import { maybeCampaign } from './election.js';
 import type { Message } from './message.js';
-import { MessageKind, NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS } from './message.js';
+import { MessageKind } from './message.js';
 import type { SnapshotMeta } from './types.js';
 import { NONE, Role } from './types.js';
 
+/** The receiver of AppendEntries (paper, Figure 2). `step` has applied rule 1, which rejects an earlier term. */
 export function handleAppend(r: Core, m: Message): void {
-  // The append starts below our commit index. Committed entries always match, so acknowledge the commit index.
+  // Committed entries always match, and may have been compacted. So an append below them gets the commit index acknowledged.
   if (m.index < r.log.committed) return acknowledge(r, r.log.committed);
+  // Rules 2 to 4: check the previous entry, delete conflicting entries, and append the new ones.
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
-  if (last >= 0) {
-    r.matched = Math.max(r.matched, last);
-    if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
-    if (m.context !== NEEDS_NO_RESPONSE) acknowledge(r, last);
+  if (last < 0) {
+    if (!r.lostEntries.ignoresMismatch(m)) rejectAppend(r, m);
     return;
   }
-  if (m.index === r.log.committed) r.leaderLacksCommitted = true;
-  if (m.index <= r.claimed) {
-    if (!r.leaderLacksCommitted) r.falseClaim = r.claimed;
-    // After a rejection, etcd 3.5 goes back below an acknowledgement, and so catches us up. A newer etcd repeats the append at once.
-    if (!r.withheld || r.leaderLacksCommitted || r.hasRejectedClaim) {
-      r.trace?.(
-        `ignores the append after ${m.logTerm}/${m.index}: the leader holds our acknowledgement of ${r.claimed}`,
-      );
-      return;
-    }
-    r.hasRejectedClaim = true;
-  }
-  // Reject with a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.
+  r.lostEntries.appendMatched(last);
+  // Rule 5: follow the leader's commit index, up to the last new entry.
+  if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
+  if (!m.isNotice) acknowledge(r, last);
+}
+
+function rejectAppend(r: Core, m: Message): void {
+  // Give the leader a hint. The logs cannot match beyond our last index, nor where our term is higher than the leader's.
   const hint = r.log.findConflictByTerm(Math.min(m.index, r.log.lastIndex), m.logTerm);
   const resp = r.message(MessageKind.AppResp, m.from);
   resp.index = m.index;
@@ -40,46 +35,30 @@ export function handleAppend(r: Core, m: Message): void {
   r.send(resp);
 }
 
-/** Tells the leader that our log matches its own up to `index`. */
+/** Tells the leader that our log matches its own up to `index`. The response leaves once our disk has these entries. */
 function acknowledge(r: Core, index: number): void {
   const resp = r.message(MessageKind.AppResp, r.leader);
-  resp.session = r.session;
+  resp.session = r.lostEntries.session;
   resp.index = index;
   resp.commit = r.log.committed;
-  if (r.hasNoLocalClients) resp.context = NO_LOCAL_CLIENTS;
+  resp.hasNoLocalClients = r.lazyReplication.hasNoLocalClients;
   r.send(resp);
 }
 
-/** Notes whether clients watch or read here. The leader hears of the first client at once, since it may be holding entries back. */
-export function setHasLocalClients(r: Core, hasLocalClients: boolean): void {
-  const isNews = hasLocalClients && r.hasNoLocalClients;
-  r.hasNoLocalClients = !hasLocalClients;
-  if (isNews && r.role === Role.Follower && r.leader !== NONE) acknowledge(r, r.log.committed);
-}
-
-/** Returns the last index up to which our log is known to equal the leader's. Only that leader has made entries of this term. */
-function matchedIndex({ log, term, matched }: Core): number {
-  return log.lastTerm === term ? log.lastIndex : Math.max(matched, log.committed);
-}
-
+/** The paper's heartbeat is an empty append. As in etcd, it is a message of its own here, which names no previous entry. */
 export function handleHeartbeat(r: Core, m: Message): void {
-  // The commit index only claims that we once had the leader's log up to there. Our disk may have gone back since.
-  r.claimed = m.commit;
-  r.hasRejectedClaim = false;
-  if (m.commit > r.log.lastIndex) r.falseClaim = m.commit;
-  if (r.log.commitTo(Math.min(m.commit, matchedIndex(r)))) r.trace?.(`commits up to ${r.log.committed}`);
+  r.lostEntries.heardClaim(m.commit);
+  // Our disk may have gone back since we acknowledged the leader's log, so commit only what is known to match.
+  const matched = r.lostEntries.matchedIndex(r.term);
+  if (r.log.commitTo(Math.min(m.commit, matched))) r.trace?.(`commits up to ${r.log.committed}`);
   const resp = r.message(MessageKind.HeartbeatResp, m.from);
-  resp.context = m.context;
+  resp.readRound = m.readRound;
   resp.commit = r.log.committed;
-  resp.session = r.session;
-  // Report the loss even if our vote has returned: a leader that holds an earlier session ignores our acknowledgements.
-  if (r.session !== 0 && m.session !== r.session) {
-    resp.reject = true;
-    resp.index = Math.min(matchedIndex(r), r.log.stable);
-  }
+  r.lostEntries.report(m, resp);
   r.send(resp);
 }
 
+/** The receiver of InstallSnapshot (paper, Figure 13). The server has already received and checked the data. */
 export function handleSnapshot(r: Core, m: Message): void {
   const s = m.snapshot;
   if (s === null) return;
@@ -89,7 +68,7 @@ export function handleSnapshot(r: Core, m: Message): void {
     return;
   }
   const resp = r.message(MessageKind.AppResp, m.from);
-  resp.session = r.session;
+  resp.session = r.lostEntries.session;
   resp.index = maybeRestore(r, s) ? r.log.lastIndex : r.log.committed;
   resp.commit = r.log.committed;
   r.send(resp);
@@ -124,15 +103,9 @@ export function handleTimeoutNow(r: Core, m: Message): void {
   maybeCampaign(r, { transfer: true });
 }
 
-export function tickElection(r: Core): void {
-  // Our vote requests are still waiting for the disk. A slow disk must delay the election, not start another election.
-  if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
-  r.electionElapsed++;
-  if (r.electionElapsed < r.electionTimeout) return;
-  // Other members forget a silent leader when they campaign.
-  const neverCampaigns = r.withheld || r.tracker.get(r.id)?.isLearner === true;
-  if (neverCampaigns && r.leader !== NONE) r.becomeFollower(r.term, NONE);
-  if (!r.promotable) return;
-  r.electionElapsed = 0;
-  maybeCampaign(r);
+/** Notes whether clients watch or read here. The leader hears of the first client at once, since it may be holding entries back. */
+export function setHasLocalClients(r: Core, hasLocalClients: boolean): void {
+  const isNews = hasLocalClients && r.lazyReplication.hasNoLocalClients;
+  r.lazyReplication.hasNoLocalClients = !hasLocalClients;
+  if (isNews && r.role === Role.Follower && r.leader !== NONE) acknowledge(r, r.log.committed);
 }

@@ -2,42 +2,49 @@ import { assert } from '../../base/util/assert.js';
 import type { Core } from './core.js';
 import { name } from './core.js';
 import { RaftError } from './errors.js';
+import { isFromBeforeLoss, takeReport } from './lost-entries.js';
 import type { Message } from './message.js';
-import { NO_LOCAL_CLIENTS } from './message.js';
 import type { Progress } from './progress.js';
 import { confirmReads, leadPostponedReads } from './read-index.js';
 import { nudge, sendHeartbeat, sendTimeoutNow } from './replication.js';
 import { ProgressState } from './status.js';
 import { NONE, Role } from './types.js';
 
+/** Updates the member's nextIndex and matchIndex after a success, and retries from an earlier entry after a failure (paper, Figure 2). */
 export function handleAppendResp(r: Core, m: Message): void {
   const p = r.tracker.get(m.from);
   if (p === undefined) return;
   p.recentActive = true;
   p.commit = Math.max(p.commit, m.commit);
-  if (m.reject) {
-    handleRejection(r, p, m);
-    return;
-  }
-  // Ignore an acknowledgement that the member sent before it lost entries.
-  if (p.session !== 0 && m.session !== p.session) return;
+  if (m.reject) handleRejection(r, p, m);
+  else if (!isFromBeforeLoss(p, m)) handleAcknowledgement(r, p, m);
+}
+
+function handleAcknowledgement(r: Core, p: Progress, m: Message): void {
   if (m.index > r.log.lastIndex) {
     const text = `member ${name(m.from)} has entry ${m.index}, but this member leads term ${r.term} with a log that ends at ${r.log.lastIndex}`;
     throw new RaftError('ERR_RAFT_STATE', text);
   }
-  if (p.hasNoLocalClients && m.context !== NO_LOCAL_CLIENTS) r.mustReplicate = true;
-  p.hasNoLocalClients = m.context === NO_LOCAL_CLIENTS;
-  const moved = p.maybeUpdate(m.index);
-  if (!moved && !(p.state === ProgressState.Probe && p.match === m.index)) {
-    if (r.leavingIndex > 0) maybeLeave(r, p);
-    return;
+  r.lazyReplication.heardAcknowledgement(p, m);
+  if (p.maybeUpdate(m.index)) {
+    resumeAppends(r, p);
+    afterMatch(r);
+    if (p.id === r.leadTransferee && p.match === r.log.lastIndex) sendTimeoutNow(r, p);
+  } else if (p.state === ProgressState.Probe && p.match === m.index) {
+    // The probe has brought no new entries, but it has found where the member's log ends.
+    return resumeAppends(r, p);
   }
+  if (r.leavingIndex > 0) maybeLeave(r, p);
+}
+
+/** Lets further appends follow an acknowledgement. */
+function resumeAppends(r: Core, p: Progress): void {
   switch (p.state) {
     case ProgressState.Probe:
       p.becomeReplicate();
       break;
     case ProgressState.Replicate:
-      p.inflights.freeTo(m.index);
+      p.inflights.freeTo(p.match);
       break;
     case ProgressState.Snapshot:
       // The member may have caught up by entries instead of the snapshot. It only matters that our log continues the member's log.
@@ -49,11 +56,6 @@ export function handleAppendResp(r: Core, m: Message): void {
   }
   p.check();
   r.mustReplicate = true;
-  if (moved) {
-    afterMatch(r);
-    if (p.id === r.leadTransferee && p.match === r.log.lastIndex) sendTimeoutNow(r, p);
-    if (r.leavingIndex > 0) maybeLeave(r, p);
-  }
 }
 
 /** Advances the commit index after a match index or the voters changed. */
@@ -78,22 +80,23 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   if (p === undefined) return;
   p.recentActive = true;
   p.commit = Math.max(p.commit, m.commit);
-  if (m.reject && p.session !== m.session) {
-    r.trace?.(`hears that ${name(p.id)} lost entries and has ${m.index} left`);
-    p.lost(m.session, m.index, r.log.lastIndex);
-  } else if (m.session === 0) p.session = 0; // restarted again without losses
+  if (takeReport(p, m, r.log.lastIndex)) r.trace?.(`hears that ${name(p.id)} lost entries and has ${m.index} left`);
   if (p.nudge) {
     p.nudge = false;
     nudge(r, p);
   }
-  if (m.context > p.readRound) {
-    assert(m.context <= r.reads.round, () => `raft: ${name(m.from)} confirms round ${m.context} of ${r.reads.round}`);
-    p.readRound = m.context;
+  if (m.readRound > p.readRound) {
+    assert(
+      m.readRound <= r.reads.round,
+      () => `raft: ${name(m.from)} confirms round ${m.readRound} of ${r.reads.round}`,
+    );
+    p.readRound = m.readRound;
     confirmReads(r);
   }
   if (r.leavingIndex > 0) maybeLeave(r, p);
 }
 
+/** Sends the heartbeats that prevent elections (paper, Figure 2), and steps down if no quorum has responded (thesis 6.2). */
 export function tickLeader(r: Core): void {
   r.heartbeatElapsed++;
   r.electionElapsed++;
@@ -114,7 +117,7 @@ export function tickLeader(r: Core): void {
     const round = r.reads.hasPending ? r.reads.round : 0;
     for (const p of r.tracker.peers) {
       p.nudge = true;
-      if (p.waiting > 0) p.waiting--;
+      r.lazyReplication.heartbeatSent(p);
       if (p.id !== r.id) sendHeartbeat(r, p, round);
     }
   }

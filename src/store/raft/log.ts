@@ -158,8 +158,8 @@ export class RaftLog {
    *   leader's terms    1 1 3 3 3 6 6 6
    *   follower's terms  1 1 2 2 4 4 4
    *
-   * The leader appends after index 8, term 6. The follower ends at 7, where its term is 4, and answers (7, 4). The leader
-   * skips its entries of term 6 and tries (5, 3). The follower skips its term 4 and answers (4, 2). The leader skips its
+   * The leader appends after index 8, term 6. The follower ends at 7, where its term is 4, and responds with (7, 4). The leader
+   * skips its entries of term 6 and tries (5, 3). The follower skips its term 4 and responds with (4, 2). The leader skips its
    * term 3 and tries (2, 1), which matches: two rejections, where going back by one index takes six.
    */
   findConflictByTerm(index: number, term: number): number {
@@ -185,7 +185,7 @@ export class RaftLog {
   /**
    * Appends a leader's entries to a follower's log (paper 5.3), unless the entry before them differs. Truncates only at a
    * conflicting entry: an old append that arrives late must not undo a newer one.
-   * @returns the last index known to match the leader's log; -1 if refused
+   * @returns the last index known to match the leader's log; -1 if the append is rejected
    */
   maybeAppend(prevIndex: number, prevTerm: number, entries: readonly Entry[]): number {
     if (!this.matches(prevIndex, prevTerm)) return -1;

@@ -41,11 +41,6 @@ export const MESSAGE_NAMES: readonly string[] = [
   'MsgPreVoteResp',
 ];
 
-/** Message.context of an append that only announces the commit index. etcd and Keel 0.2 ignore this flag and respond anyway. */
-export const NEEDS_NO_RESPONSE = 1;
-/** Message.context of an acknowledgement from a member at which no client watches or reads. etcd and Keel 0.2 never send it. */
-export const NO_LOCAL_CLIENTS = 1;
-
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[];
 
 /**
@@ -53,16 +48,16 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  *
  * | kind | logTerm, index | commit | other |
  * |---|---|---|---|
- * | App | the entry before `entries` | the leader's | entries; context: NEEDS_NO_RESPONSE |
- * | AppResp | index: the last entry known to match; if rejected, the refused `index` | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session, and context: NO_LOCAL_CLIENTS |
- * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; context 1: a transfer of leadership, leases do not count |
+ * | App | the entry before `entries` | the leader's | entries, isNotice |
+ * | AppResp | index: the last entry known to match; if rejected, the `index` of that append | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session and hasNoLocalClients |
+ * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; isForTransfer |
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
  * | Snap | | | snapshot; the data travels beside |
- * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; session: the member's, once it is caught up |
- * | HeartbeatResp | if reject, index: the last stable entry known to match | the sender's | context: echoed; session; reject: entries may have been lost |
+ * | Heartbeat | | min(match, the leader's) | readRound; session: the member's, once it is caught up |
+ * | HeartbeatResp | if reject, index: the last stable entry known to match | the sender's | readRound, echoed; session; reject: entries may have been lost |
  * | TimeoutNow | | | |
- * | ReadIndex | | | context: the follower's own |
- * | ReadIndexResp | index: of the read | | context: echoed |
+ * | ReadIndex | | | readId |
+ * | ReadIndexResp | index: of the read | | readId, echoed |
  *
  * A session is the nonzero number of a run whose disk lost entries (InitialState.withholdVote).
  * `term` is the sender's; in PreVote and in a granted PreVoteResp it is the term of the proposed election.
@@ -80,6 +75,7 @@ export class Message {
   reject: boolean;
   rejectHint: number;
   session: number;
+  /** The wire has one number whose meaning depends on the kind. Raft uses it only through the five accessors below. */
   context: number;
   snapshot: SnapshotMeta | null;
 
@@ -98,5 +94,45 @@ export class Message {
     this.session = 0;
     this.context = 0;
     this.snapshot = null;
+  }
+
+  /** App: the append only announces the commit index, and needs no response. etcd and Keel 0.2 respond anyway. */
+  get isNotice(): boolean {
+    return this.context === 1;
+  }
+  set isNotice(isNotice: boolean) {
+    this.context = Number(isNotice);
+  }
+
+  /** AppResp: no client watches or reads at the sender. etcd and Keel 0.2 never report this. */
+  get hasNoLocalClients(): boolean {
+    return this.context === 1;
+  }
+  set hasNoLocalClients(hasNoLocalClients: boolean) {
+    this.context = Number(hasNoLocalClients);
+  }
+
+  /** Vote: the leader has told the candidate to campaign, so the leader's lease does not forbid the vote. */
+  get isForTransfer(): boolean {
+    return this.context === 1;
+  }
+  set isForTransfer(isForTransfer: boolean) {
+    this.context = Number(isForTransfer);
+  }
+
+  /** Heartbeat and HeartbeatResp: the round of reads that the response confirms, or 0 for none. */
+  get readRound(): number {
+    return this.context;
+  }
+  set readRound(round: number) {
+    this.context = round;
+  }
+
+  /** ReadIndex and ReadIndexResp: the number by which the follower recognizes its read. */
+  get readId(): number {
+    return this.context;
+  }
+  set readId(id: number) {
+    this.context = id;
   }
 }

@@ -21,37 +21,43 @@ export type Vote = (typeof Vote)[keyof typeof Vote];
 export class Progress {
   readonly id: NodeId;
   isLearner: boolean;
-  /** Last index known to be on the member's disk. 0 <= match < next. */
+  /** The paper's matchIndex: the last index known to be on the member's disk. 0 <= match < next. */
   match = 0;
-  /** Next index to send. */
+  /** The paper's nextIndex: the next index to send. */
   next = 1;
   state: ProgressState = ProgressState.Probe;
   /** Probe: an append is in flight; nothing more is sent before its response. */
   paused = false;
   /** Index of the snapshot that is being sent (state Snapshot). */
   pendingSnapshot = 0;
-  /** The member answered since the last quorum check. */
+  /** The member has responded since the last quorum check. */
   recentActive = false;
   /** Highest commit index sent. */
   sentCommit = 0;
+  /** Commit index that the member reported. */
+  commit = 0;
+  /** Newest round of reads that the member confirmed. */
+  readRound = 0;
+  /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
+  nudge = false;
+  vote: Vote = Vote.None;
+  readonly inflights: Inflights;
+
+  // --- for lazy-replication.ts ---
+
   /** Heartbeat intervals left in which the member is not replicated lazily, since a client waits there. */
   waiting = 0;
   /** The member reported that no client watches or reads there. */
   hasNoLocalClients = false;
   /** The member was part of the quorum that committed last, so the next commit is expected to need it. */
   isInQuorum = true;
-  /** Commit index that the member reported. */
-  commit = 0;
-  /** Newest round of reads that the member confirmed. */
-  readRound = 0;
+
+  // --- for lost-entries.ts ---
+
   /** The member's session, which is nonzero after a restart that lost entries. Acknowledgements of other sessions are then ignored. */
   session = 0;
   /** Index that the member must reach before heartbeats echo its session. Keel up to 0.9 votes again at that echo. */
   owed = 0;
-  /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
-  nudge = false;
-  vote: Vote = Vote.None;
-  readonly inflights: Inflights;
 
   constructor(id: NodeId, isLearner: boolean, maxInflightMessages: number, maxInflightBytes: number) {
     this.id = id;
@@ -128,12 +134,12 @@ export class Progress {
   }
 
   /**
-   * Records that the member refused an append after `rejected`.
+   * Records that the member has rejected the append after `rejected`.
    * @param hint last index at which the logs may match
    * @returns false if the response is outdated
    */
   maybeDecrease(rejected: number, hint: number): boolean {
-    // The response is older than an acknowledgement, or the member's disk has lost entries. Repeating the append helps in neither case.
+    // The response is older than an acknowledgement, or the member's disk has lost entries. In both cases, it would not help to repeat the append.
     if (rejected <= this.match) return false;
     if (this.state === ProgressState.Replicate) {
       // Appends were reordered or lost. Entries up to `match` still match: continue there.

@@ -2,9 +2,9 @@ import { assert } from '../../base/util/assert.js';
 import type { RaftConfig } from './config.js';
 import { validate } from './config.js';
 import { Core, name } from './core.js';
-import { countVotes, maybeCampaign } from './election.js';
+import { countVotes, maybeCampaign, tickElection } from './election.js';
 import { ConfChange, Entry, EntryType } from './entry.js';
-import { setHasLocalClients, tickElection } from './follower.js';
+import { setHasLocalClients } from './follower.js';
 import { afterMatch, tickLeader } from './leader.js';
 import { entryBytes } from './log.js';
 import { applyConfChange } from './membership.js';
@@ -12,7 +12,7 @@ import type { Message } from './message.js';
 import { MessageKind } from './message.js';
 import { flushReads, leadRead } from './read-index.js';
 import { Ready } from './ready.js';
-import { flushAppends, hasUnsent, sendTimeoutNow } from './replication.js';
+import { flushAppends, sendTimeoutNow } from './replication.js';
 import type { RaftStatus } from './status.js';
 import { ProgressState } from './status.js';
 import { step } from './step.js';
@@ -88,19 +88,18 @@ export class Raft {
   }
   /** Whether the member neither votes nor campaigns (InitialState.withholdVote). */
   get withholdsVote(): boolean {
-    return this.#core.withheld;
+    return this.#core.lostEntries.withholdsVote;
   }
   /**
    * An index that the leader says we have acknowledged, although our log lacks that entry; else 0. Unless the vote is withheld, the
    * caller must stop, and start again with `withholdVote`.
    */
   get lostIndex(): number {
-    const { falseClaim, log } = this.#core;
-    return falseClaim > log.committed ? falseClaim : 0;
+    return this.#core.lostEntries.lostIndex;
   }
   /** Whether the leader lacks an entry that we have committed, so that it can never catch us up with entries. */
   get leaderLacksCommitted(): boolean {
-    return this.#core.leaderLacksCommitted;
+    return this.#core.lostEntries.leaderLacksCommitted;
   }
   /** @returns -1 if the log does not have `index` */
   termAt(index: number): number {
@@ -212,7 +211,7 @@ export class Raft {
     if (r.role === Role.Leader) return leadRead(r, ctx, r.id) ? 'accepted' : 'dropped-too-many';
     if (r.leader === NONE) return 'no-leader';
     const m = r.message(MessageKind.ReadIndex, r.leader);
-    m.context = ctx;
+    m.readId = ctx;
     r.send(m);
     return 'accepted';
   }
@@ -242,7 +241,7 @@ export class Raft {
    * entry after the loss, so it follows all entries that we had acknowledged.
    */
   voteAgain(): void {
-    this.#core.withheld = false;
+    this.#core.lostEntries.withholdsVote = false;
     this.#core.trace?.('is caught up and votes again');
   }
 
@@ -253,8 +252,7 @@ export class Raft {
 
   /**
    * Reports evidence that the process of `id` is gone, such as a refused connection. If `id` was our leader, the voters campaign without
-   * waiting for the election timeout. To avoid a split vote, the voter with the lowest id campaigns at once, and each further voter two
-   * ticks later. If the evidence is wrong, members that still hear the leader refuse the pre-vote.
+   * waiting for the election timeout (quick-failover.ts).
    */
   peerDown(id: NodeId): void {
     const r = this.#core;
@@ -262,15 +260,9 @@ export class Raft {
       this.reportUnreachable(id);
       return;
     }
-    if (id !== r.leader || r.role !== Role.Follower || r.leaderDown) return;
-    r.leaderDown = true;
+    if (id !== r.leader || r.role !== Role.Follower || r.quickFailover.isLeaderDown) return;
     r.trace?.(`takes leader ${name(id)} for dead`);
-    if (!r.config.preVote || !r.promotable) return;
-    let rank = 0;
-    for (const p of r.tracker.peers) if (!p.isLearner && p.id < r.id && p.id !== id) rank++;
-    r.eagerCampaigns = r.config.electionTicks;
-    r.electionTimeout = r.electionElapsed + 2 * rank;
-    if (rank === 0) maybeCampaign(r);
+    if (r.quickFailover.begin()) maybeCampaign(r);
   }
 
   /** Reports that messages to `id` were lost, so that replication falls back to probing. */
@@ -308,26 +300,26 @@ export class Raft {
     this.#core.mustReplicate = true;
   }
 
-  // --- holding back what nobody waits for ---
+  // --- lazy replication (lazy-replication.ts) ---
 
   /**
    * Leader: holds back the commit index from members without local clients, and also the entries if the last commit did not
    * need that member. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
    */
   replicateLazily(isLazy: boolean): void {
-    if (isLazy === this.#core.replicatesLazily) return;
-    this.#core.replicatesLazily = isLazy;
+    if (isLazy === this.#core.lazyReplication.isOn) return;
+    this.#core.lazyReplication.isOn = isLazy;
     this.#core.mustReplicate = true;
   }
 
   /** Leader: whether the commit index or entries are held back from some member. */
   get hasUnsent(): boolean {
-    return this.#core.role === Role.Leader && hasUnsent(this.#core);
+    return this.#core.role === Role.Leader && this.#core.lazyReplication.hasUnsent;
   }
 
   /** Leader: sends the entries and the commit index that were held back, with the next Ready. */
   sendHeld(): void {
-    this.#core.heldIsDue = true;
+    this.#core.lazyReplication.isDue = true;
     this.#core.mustReplicate = true;
   }
 
@@ -338,8 +330,10 @@ export class Raft {
 
   /** Leader: notes that `id` forwarded a proposal and waits for its commit. */
   waits(id: NodeId): void {
-    if (this.#core.role === Role.Leader) this.#core.waits(id);
+    if (this.#core.role === Role.Leader) this.#core.lazyReplication.clientWaitsAt(id);
   }
+
+  // --- reports of the server's progress ---
 
   /** Drops the entries up to `index` <= `appliedStableIndex` from memory. Keep some for members that lag. */
   compact(index: number): void {
@@ -464,7 +458,7 @@ export class Raft {
       lastIndex: r.log.lastIndex,
       stable: r.log.stable,
       isLearner: r.tracker.get(r.id)?.isLearner ?? false,
-      withheld: r.withheld,
+      withheld: r.lostEntries.withholdsVote,
       progress: !leads
         ? []
         : r.tracker.peers.map((p) => ({

@@ -32,7 +32,7 @@ export function flushReads(r: Core): void {
   confirmReads(r);
 }
 
-/** Leader: answers the reads that a majority has confirmed. */
+/** Leader: responds to the reads that a majority has confirmed. */
 export function confirmReads(r: Core): void {
   if (!r.reads.hasPending) return;
   const round = r.tracker.quorumReadRound();
@@ -47,6 +47,6 @@ function respond(r: Core, ctx: number, from: NodeId, index: number): void {
   }
   const m = r.message(MessageKind.ReadIndexResp, from);
   m.index = index;
-  m.context = ctx;
+  m.readId = ctx;
   r.send(m);
 }

@@ -3,7 +3,7 @@ import type { Message } from './message.js';
 import type { HardState, ReadState, SnapshotMeta, SoftState } from './types.js';
 
 /**
- * Work for the server. The contract in short; DESIGN.md has all of it:
+ * Work for the server. DESIGN.md has the whole contract, which in short is:
  *
  * 1. Send `messages` at once.
  * 2. Persist, as one unit and in the order of the Readys: `snapshot`, `entries` (an entry replaces those at and after

@@ -3,17 +3,16 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import type { Entry } from './entry.js';
 import { entryBytes } from './log.js';
-import { MessageKind, NEEDS_NO_RESPONSE, NO_ENTRIES } from './message.js';
+import { sessionToEcho } from './lost-entries.js';
+import { MessageKind, NO_ENTRIES } from './message.js';
 import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
 import { NONE } from './types.js';
 
 /** A repeated probe carries its entries only if they total at most this many bytes. */
 const SMALL_PROBE_BYTES = 1024;
-/** Most entries that are held back from one member. */
-const HELD_ENTRIES_MAX = 64;
 
-/** Sends each member the entries that it lacks. Called once a turn, when the Ready is taken. */
+/** Sends each member the entries from its nextIndex on (paper, Figure 2). It is called once a turn, when the Ready is taken. */
 export function flushAppends(r: Core): void {
   r.mustReplicate = false;
   const peers = r.tracker.peers;
@@ -21,20 +20,10 @@ export function flushAppends(r: Core): void {
     const p = peers[i] as Progress;
     if (p.id === r.id) continue;
     while (maybeSendAppend(r, p)) {
-      // until its window is full or nothing is left
+      // Each call sends one append, until the member's window is full or it has all entries.
     }
   }
-  r.heldIsDue = false;
-}
-
-/** Whether some reachable member has not been sent the commit index or the last entries. */
-export function hasUnsent(r: Core): boolean {
-  const peers = r.tracker.peers;
-  for (let i = 0; i < peers.length; i++) {
-    const p = peers[i] as Progress;
-    if (p.id !== r.id && (p.sentCommit < r.log.committed || p.next <= r.log.lastIndex) && !p.isPaused) return true;
-  }
-  return false;
+  r.lazyReplication.isDue = false;
 }
 
 /**
@@ -51,7 +40,7 @@ function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): bo
   if (evenIfEmpty) return sendAppend(r, p);
   const hasEntries = p.next <= r.log.lastIndex;
   // A member that is replicated lazily learns the commit index later, and then applies many entries in one turn.
-  if (isReplicatedLazily(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
+  if (r.lazyReplication.holdsBack(p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (hasEntries) return sendAppend(r, p);
   if (p.sentCommit >= r.log.committed) return false;
   // Announce the commit index. Ask for a response only in a probe, or during a change of members or leader: a leader that leaves must learn
@@ -77,12 +66,6 @@ function lacksLittle(r: Core, p: Progress): boolean {
   return bytes <= SMALL_PROBE_BYTES;
 }
 
-/** Whether `p` gets only the entries that the quorum needs from it, since no client waits at that member. */
-function isReplicatedLazily(r: Core, p: Progress): boolean {
-  if (!r.replicatesLazily || r.heldIsDue || !p.hasNoLocalClients || p.waiting > 0 || r.isChanging) return false;
-  return p.state === ProgressState.Replicate && r.log.lastIndex - p.sentCommit <= HELD_ENTRIES_MAX;
-}
-
 /** @param isNotice the append has no entries, and its response would tell us nothing */
 function sendAppend(
   r: Core,
@@ -100,7 +83,7 @@ function sendAppend(
   m.logTerm = prevTerm;
   m.commit = commit;
   m.entries = entries;
-  if (isNotice) m.context = NEEDS_NO_RESPONSE;
+  m.isNotice = isNotice;
   assert(prev === 0 || prevTerm > 0, () => `raft: an append after ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);
@@ -126,7 +109,8 @@ function maybeSendSnapshot(r: Core, p: Progress): boolean {
   const s = r.config.snapshotSource();
   if (s === null) {
     r.trace?.(`has no snapshot ready for ${name(p.id)}`);
-    p.paused = true; // until the next heartbeat is answered
+    // The member's response to the next heartbeat ends the pause.
+    p.paused = true;
     return false;
   }
   if (s.index < r.log.firstIndex - 1) {
@@ -148,8 +132,8 @@ export function sendHeartbeat(r: Core, p: Progress, round: number): void {
   const m = r.message(MessageKind.Heartbeat, p.id);
   // Cap the commit index, since the member may have no entries beyond its match index.
   m.commit = Math.min(p.match, r.log.committed);
-  m.context = round;
-  if (p.match >= p.owed) m.session = p.session;
+  m.readRound = round;
+  m.session = sessionToEcho(p);
   r.send(m);
 }
 

@@ -1,6 +1,6 @@
 import type { Core } from './core.js';
 import { name } from './core.js';
-import { FOR_TRANSFER, handleVote, handleVoteResp, inLease } from './election.js';
+import { handleVote, handleVoteResp, inLease } from './election.js';
 import { handleAppend, handleHeartbeat, handleSnapshot, handleTimeoutNow } from './follower.js';
 import { handleAppendResp, handleHeartbeatResp } from './leader.js';
 import type { Message } from './message.js';
@@ -26,12 +26,15 @@ export function step(r: Core, m: Message): void {
   handle(r, m);
 }
 
-/** @returns false if the message must be ignored */
+/**
+ * Converts to follower at a message of a higher term (paper, Figure 2).
+ * @returns false if the message must be ignored
+ */
 function maybeEnterTerm(r: Core, m: Message): boolean {
   switch (m.kind) {
     case MessageKind.PreVote:
     case MessageKind.Vote:
-      if (m.context !== FOR_TRANSFER && inLease(r)) {
+      if (!m.isForTransfer && inLease(r)) {
         r.trace?.(`ignores ${kindName(m)} from ${name(m.from)} for term ${m.term}: ${name(r.leader)} leads`);
         return false;
       }
@@ -39,8 +42,8 @@ function maybeEnterTerm(r: Core, m: Message): boolean {
       if (m.kind === MessageKind.Vote) enterTermOfCandidate(r, m.term);
       return true;
     case MessageKind.PreVoteResp:
-      // A refusal carries its sender's term, a grant the term that we asked for.
-      if (m.reject) enterTermOfRefusal(r, m.term);
+      // A rejection carries its sender's term. A grant carries the term that we asked for, which has not begun.
+      if (m.reject) enterTermOfRejection(r, m.term);
       return true;
     case MessageKind.App:
     case MessageKind.Heartbeat:
@@ -66,15 +69,16 @@ function enterTermOfCandidate(r: Core, term: number): void {
 }
 
 /**
- * Enters the term of a member that has refused our pre-vote, and waits only half a timeout before we ask again. A member that has an
+ * Enters the term of a member that has rejected our pre-vote, and waits only half a timeout before we ask again. A member that has an
  * outdated configuration and does not use pre-vote may begin a new term at each timeout without telling us. After a full timeout, our
  * request would always be stale.
  */
-function enterTermOfRefusal(r: Core, term: number): void {
+function enterTermOfRejection(r: Core, term: number): void {
   r.becomeFollower(term, NONE);
-  if (r.eagerCampaigns === 0) r.electionElapsed = Math.floor(r.electionTimeout / 2);
+  if (!r.quickFailover.isActive) r.electionElapsed = Math.floor(r.electionTimeout / 2);
 }
 
+/** Rejects a message of an earlier term, which is rule 1 of both receivers in the paper's Figure 2. */
 function respondToStale(r: Core, m: Message): void {
   r.trace?.(`ignores ${kindName(m)} from ${name(m.from)}: term ${m.term} < ${r.term}`);
   if (m.kind === MessageKind.PreVote || m.kind === MessageKind.Vote) {
@@ -123,12 +127,12 @@ function handle(r: Core, m: Message): void {
     case MessageKind.ReadIndex:
       // Only the leader serves the read. A sender that asked the wrong member finds the leader and retries.
       if (r.role === Role.Leader) {
-        r.waits(m.from);
-        leadRead(r, m.context, m.from);
+        r.lazyReplication.clientWaitsAt(m.from);
+        leadRead(r, m.readId, m.from);
       } else r.trace?.(`ignores a read of ${name(m.from)}: not the leader`);
       return;
     case MessageKind.ReadIndexResp:
-      r.readStates.push({ ctx: m.context, index: m.index });
+      r.readStates.push({ ctx: m.readId, index: m.index });
       return;
     default:
       r.trace?.(`ignores a message of kind ${String((m as Message).kind)}`);

@@ -27,7 +27,7 @@ export type ProposeResult =
   /** Configuration changes only: no entry of this leader's term is committed yet. */
   | 'dropped-term-not-committed';
 
-/** Outcome of readIndex(). Only an accepted read is answered. Retry a refused read later, with a new context. */
+/** Outcome of readIndex(). Only an accepted read gets a response. Retry a rejected read later, with a new context. */
 export type ReadIndexResult = 'accepted' | 'no-leader' | 'dropped-too-many';
 
 /** Outcome of transferLeadership(). A started transfer is abandoned after one election timeout. */
@@ -68,10 +68,10 @@ export interface SnapshotMeta {
   readonly confState: ConfState;
 }
 
-/** Entries that were compacted, but that a leader still has elsewhere for a member that got a snapshot. */
+/** Entries that have left raft's memory, but that a leader can still read from its WAL for a member that lags. */
 export interface OlderLog {
   /** @returns -1 unless the entries after `index` are kept for `id` */
   termAt(id: NodeId, index: number): number;
-  /** @returns the entries `from` to `last`, or a prefix. If they are not loaded yet, none: `Raft.replicate` is called later */
+  /** @returns the entries `from` to `last`, or the first of them. If it returns none, the server calls `Raft.replicate` later */
   read(id: NodeId, from: number, last: number, maxBytes: number): readonly Entry[];
 }

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { MessageKind as K } from '../../../src/store/raft/index.js';
-import { NEEDS_NO_RESPONSE } from '../../../src/store/raft/message.js';
 import type { Driver } from './support/driver.js';
 import { follower, leader, snapshotAt } from './support/driver.js';
 import { entries } from './support/solo.js';
@@ -17,13 +16,13 @@ describe('a follower that gets an append', () => {
 
   it('takes the commit index of a notice without a response', () => {
     const d = follower({ log: entries([1, 1]) });
-    expect(d.step(K.App, 2, { index: 2, logTerm: 1, commit: 2, context: NEEDS_NO_RESPONSE })).toEqual([]);
+    expect(d.step(K.App, 2, { index: 2, logTerm: 1, commit: 2, isNotice: true })).toEqual([]);
     expect([d.raft.commitIndex, d.traced]).toEqual([2, ['commits up to 2']]);
   });
 
   it('refuses a notice that does not continue its log, and says where the logs may match', () => {
     const d = follower({ log: entries([1, 3, 3]), commit: 1 });
-    expect(d.step(K.App, 2, { index: 5, logTerm: 2, context: NEEDS_NO_RESPONSE })).toEqual([
+    expect(d.step(K.App, 2, { index: 5, logTerm: 2, isNotice: true })).toEqual([
       '1->2 MsgAppResp term=3 reject index=5 hint=1/1 commit=1',
     ]);
   });

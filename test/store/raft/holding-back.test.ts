@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { ConfChangeType, MessageKind as K } from '../../../src/store/raft/index.js';
-import { NO_LOCAL_CLIENTS } from '../../../src/store/raft/message.js';
 import type { Driver, DriverOptions } from './support/driver.js';
 import { beat, change, follower, leader, newLeader, to } from './support/driver.js';
 import { entries } from './support/solo.js';
@@ -15,7 +14,7 @@ describe('nothing counts as held back', () => {
 });
 
 describe('a leader that replicates lazily', () => {
-  const noClients = { context: NO_LOCAL_CLIENTS };
+  const noClients = { hasNoLocalClients: true };
   const A = 'MsgApp term=1 prev=1/1 commit=1 [1/2 a]';
 
   /** No other member has clients. Member 2 was part of the last quorum. */

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageKind } from '../../../src/store/raft/index.js';
 import { MessageKind as K, Message, NONE, Raft, Ready, Role } from '../../../src/store/raft/index.js';
-import { NEEDS_NO_RESPONSE } from '../../../src/store/raft/message.js';
 import type { DriverOptions } from './support/driver.js';
 import { configOf, snapshotAt } from './support/driver.js';
 import { printMessage } from './support/print.js';
@@ -65,7 +64,7 @@ describe('a Ready', () => {
 
   it('has entries synced, without a hard state that has not changed', () => {
     const raft = following();
-    step(raft, K.App, { entries: entries([1]), context: NEEDS_NO_RESPONSE });
+    step(raft, K.App, { entries: entries([1]), isNotice: true });
     const rd = take(raft);
     expect(rd).toMatchObject({ ...NOTHING, entries: [{ index: 1 }], mustSync: true });
   });
@@ -74,7 +73,7 @@ describe('a Ready', () => {
     const raft = following();
     step(raft, K.App, { entries: entries([1]) });
     const write = take(raft);
-    step(raft, K.App, { index: 1, logTerm: 1, commit: 1, context: NEEDS_NO_RESPONSE });
+    step(raft, K.App, { index: 1, logTerm: 1, commit: 1, isNotice: true });
     expect(take(raft)).toMatchObject({ ...NOTHING, hardState: { term: 1, vote: NONE, commit: 1 } });
     expect(raft.hasReady()).toBe(false);
     raft.persisted(write.token);
@@ -83,7 +82,7 @@ describe('a Ready', () => {
 
   it('names a new leader, also if the role stays', () => {
     const raft = new Raft(configOf({ term: 1 }));
-    step(raft, K.App, { context: NEEDS_NO_RESPONSE });
+    step(raft, K.App, { isNotice: true });
     expect(take(raft)).toMatchObject({ ...NOTHING, softState: { leader: 2n, role: Role.Follower } });
     expect(raft.ready().softState).toBeNull();
   });

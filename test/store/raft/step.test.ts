@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageKind } from '../../../src/store/raft/index.js';
-import { MessageKind as K, MESSAGE_NAMES, NONE, Role } from '../../../src/store/raft/index.js';
-import { NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS } from '../../../src/store/raft/message.js';
+import { MessageKind as K, MESSAGE_NAMES, Message, NONE, Role } from '../../../src/store/raft/index.js';
 import { candidate, Driver, follower, leader, snapshotAt } from './support/driver.js';
 
 describe('the kinds of messages', () => {
@@ -18,7 +17,9 @@ describe('the kinds of messages', () => {
   });
 
   it('have the contexts that released members send', () => {
-    expect([NEEDS_NO_RESPONSE, NO_LOCAL_CLIENTS]).toEqual([1, 1]);
+    const contextOf = (fields: Partial<Message>) => Object.assign(new Message(K.App, 1n, 2n, 1), fields).context;
+    const flags = [{ isNotice: true }, { hasNoLocalClients: true }, { isForTransfer: true }, { isNotice: false }];
+    expect([...flags, { readRound: 7 }, { readId: 9 }].map(contextOf)).toEqual([1, 1, 1, 0, 7, 9]);
   });
 });
 

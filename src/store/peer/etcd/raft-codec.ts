@@ -16,7 +16,6 @@ import { Contexts } from './contexts.js';
 
 /** Context of a vote request during a leadership transfer. */
 const TRANSFER = Buffer.from('CampaignTransfer');
-const FOR_TRANSFER = 1;
 
 const KINDS: ReadonlySet<number> = new Set(Object.values(MessageKind).filter((kind) => kind !== MessageKind.Snap));
 
@@ -65,24 +64,24 @@ export class RaftCodec {
         break;
       case MessageKind.Vote:
       case MessageKind.PreVote:
-        Object.assign(out, { logTerm, context: m.context === FOR_TRANSFER ? TRANSFER : EMPTY });
+        Object.assign(out, { logTerm, context: m.isForTransfer ? TRANSFER : EMPTY });
         break;
       case MessageKind.VoteResp:
       case MessageKind.PreVoteResp:
         out.reject = reject;
         break;
       case MessageKind.Heartbeat:
-        Object.assign(out, { commit: m.commit, context: pair(BigInt(m.context), BigInt(m.commit)) });
+        Object.assign(out, { commit: m.commit, context: pair(BigInt(m.readRound), BigInt(m.commit)) });
         break;
       case MessageKind.HeartbeatResp:
-        Object.assign(out, { index: 0, context: m.context === 0 ? EMPTY : this.#contexts.take(m.context) });
+        Object.assign(out, { index: 0, context: m.readRound === 0 ? EMPTY : this.#contexts.take(m.readRound) });
         break;
       case MessageKind.ReadIndex:
         // Reads are forwarded without a term, as proposals are.
-        Object.assign(out, { term: 0, entries: [contextEntry(pair(this.#process, BigInt(m.context)))] });
+        Object.assign(out, { term: 0, entries: [contextEntry(pair(this.#process, BigInt(m.readId)))] });
         break;
       case MessageKind.ReadIndexResp: {
-        const context = this.#contexts.take(m.context);
+        const context = this.#contexts.take(m.readId);
         if (context === undefined) return null;
         out.entries = [contextEntry(context)];
       }
@@ -146,24 +145,24 @@ export class RaftCodec {
         break;
       case MessageKind.Vote:
       case MessageKind.PreVote:
-        m.context = pb.context.equals(TRANSFER) ? FOR_TRANSFER : 0;
+        m.isForTransfer = pb.context.equals(TRANSFER);
         break;
       case MessageKind.Heartbeat:
-        m.context = this.#contexts.hold(pb.context);
+        m.readRound = this.#contexts.hold(pb.context);
         break;
       case MessageKind.HeartbeatResp:
         if (pb.context.length === PAIR_BYTES) {
-          m.context = ordinalAt(pb.context, 0);
+          m.readRound = ordinalAt(pb.context, 0);
           m.commit = ordinalAt(pb.context, 8);
         }
         break;
       case MessageKind.ReadIndex:
-        m.context = this.#contexts.hold(pb.entries[0]?.data ?? EMPTY);
+        m.readId = this.#contexts.hold(pb.entries[0]?.data ?? EMPTY);
         break;
       case MessageKind.ReadIndexResp: {
         const context = pb.entries[0]?.data;
         if (context?.length !== PAIR_BYTES || context.readBigUInt64BE(0) !== this.#process) return null;
-        m.context = ordinalAt(context, 8);
+        m.readId = ordinalAt(context, 8);
       }
     }
     return { kind: 'raft', message: m };
