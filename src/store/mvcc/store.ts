@@ -65,15 +65,15 @@ const LISTENING: Caller = {};
 const NONE: readonly never[] = [];
 
 /**
- * The replicated, revisioned key-value store of a member. A refusal is a string, a result an object. The `apply...`
- * methods take committed entries in order and depend only on earlier ones: no clock, no randomness, no progress of this
- * member's own. Reads may come at any time in between.
+ * The replicated, revisioned key-value store of a member. A method returns an object as its result, or a string that says why the request
+ * is rejected. The `apply...` methods take committed entries in order. Their results depend only on the earlier entries, and never on a
+ * clock, a random number or this member's own progress. Reads may come at any time in between.
  */
 export class MvccStore {
   readonly watch: WatchHub;
   /** Called at close, to stop work of the owner that uses the store. */
   onClose: (() => void) | null = null;
-  /** Is charged for the work of the current apply. The owner sets it for an entry whose client waits at this member. */
+  /** The meter that counts the work of the current apply. The owner sets it for an entry whose client waits at this member. */
   applyMeter: CostMeter | undefined;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseAttachments | null;
@@ -92,11 +92,11 @@ export class MvccStore {
   #rowsSinceWalk = 0;
   /** Bytes of puts that are already counted in #newRows and #rowsSinceWalk. */
   #countedBytes = 0;
-  /** Transaction that takes several turns, and its budget in this turn. */
-  #open: Slices<Applied> | null = null;
+  /** The rest of a transaction that takes several turns, and the keys that it may still visit in this turn. */
+  #openSlices: Slices<Applied> | null = null;
   readonly #turn: Turn = { keys: 0 };
   /** Called when the open transaction is complete, before any read. */
-  #then: (() => void) | null = null;
+  #onTxnDone: (() => void) | null = null;
   readonly #reads: ReadScheduler;
   readonly #responseRows: ResponseRows;
   #woken = false;
@@ -105,7 +105,7 @@ export class MvccStore {
   #stepping = false;
   #closed = false;
   /** Reads that wait for new content or for the open transaction. It is null while the store is readable. */
-  #waiting: (() => void)[] | null = null;
+  #waitingReads: (() => void)[] | null = null;
 
   /** Called by openMvcc only. */
   constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseAttachments | null) {
@@ -198,8 +198,8 @@ export class MvccStore {
    * @param caller its `isOver` is checked between slices, and ends the read with 'abandoned'
    */
   rangeLater(req: RangeRequest, cb: ReadCallback<RangeResult>, caller: Caller = LISTENING): void {
-    if (this.#waiting !== null) {
-      this.#waiting.push(() => this.rangeLater(req, cb, caller));
+    if (this.#waitingReads !== null) {
+      this.#waitingReads.push(() => this.rangeLater(req, cb, caller));
       return;
     }
     this.#counts.ranges++;
@@ -211,7 +211,7 @@ export class MvccStore {
       readKey(space, range, space.currentRev, this.#reads, caller);
     if (atOnce !== null) return cb(null, atOnce);
     this.#reads.read(space, { compare: NONE, success: [range], failure: NONE, within: null }, caller, (err, result) => {
-      if (err === null && result === null) return this.rangeLater(req, cb, caller);
+      if (result === 'replaced') return this.rangeLater(req, cb, caller);
       if (result === null || typeof result === 'string') return cb(err, result);
       const { ranges, large } = result;
       cb(null, large === undefined ? ranges[0]! : { ...ranges[0]!, large });
@@ -221,8 +221,8 @@ export class MvccStore {
   /** Runs a transaction for which isTxnReadonly holds, outside the log and without blocking. See `rangeLater`. */
   txnLater(req: TxnRequest, cb: ReadCallback<TxnResult>, caller: Caller = LISTENING): void {
     const again = (): void => this.txnLater(req, cb, caller);
-    if (this.#waiting !== null) {
-      this.#waiting.push(again);
+    if (this.#waitingReads !== null) {
+      this.#waitingReads.push(again);
       return;
     }
     const reading: Reading = {
@@ -232,7 +232,7 @@ export class MvccStore {
       within: null,
     };
     this.#reads.read(this.#space, reading, caller, (err, result) => {
-      if (err === null && result === null) return again();
+      if (result === 'replaced') return again();
       if (result === null || typeof result === 'string') return cb(err, result);
       const { revision, succeeded, ranges, large } = result;
       const parts = ranges.map(({ kvs, more, count }) => rangePart(revision, kvs, more, count));
@@ -255,7 +255,7 @@ export class MvccStore {
     if (unread === undefined) return cb(null, applied);
     const reading: Reading = { compare: NONE, success: unread.ranges, failure: NONE, within: unread };
     this.#reads.read(this.#space, reading, caller, (err, result) => {
-      if (err === null && result === null) return this.whenReadable(() => this.readResponseRows(applied, cb, caller));
+      if (result === 'replaced') return this.whenReadable(() => this.readResponseRows(applied, cb, caller));
       if (result === null || typeof result === 'string') return cb(err, result);
       const { ranges, large } = result;
       for (const [i, holder] of unread.holders.entries()) fillIn(holder, ranges[i]!);
@@ -279,7 +279,7 @@ export class MvccStore {
    */
   checkpoint(): CheckpointWalk | null {
     const space = this.#space;
-    const isBusy = this.#waiting !== null || this.#walks > 0 || this.#compactor.pending;
+    const isBusy = this.#waitingReads !== null || this.#walks > 0 || this.#compactor.pending;
     if (this.#closed || isBusy) return null;
     this.#walks++;
     this.#rowsSinceWalk = 0;
@@ -301,8 +301,8 @@ export class MvccStore {
 
   /** Calls back once the store is readable, which may be at once. */
   whenReadable(cb: () => void): void {
-    if (this.#waiting === null) cb();
-    else this.#waiting.push(cb);
+    if (this.#waitingReads === null) cb();
+    else this.#waitingReads.push(cb);
   }
 
   // --- apply ---
@@ -316,7 +316,7 @@ export class MvccStore {
     return this.#commit(executePut(this.#openTxn({ needsResponse }), req, { revision: 0, prevKv: null }));
   }
 
-  /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
+  /** @returns null if the deletion needs more turns. Then reads wait, and nothing else may be applied until `continueTxn` returns the result */
   beginDeleteRange(req: DeleteRangeRequest, needsResponse = true): DeleteRangeResult | null {
     this.#counts.deleteRange(req);
     return this.#run(
@@ -327,11 +327,11 @@ export class MvccStore {
   /**
    * Deletes the keys of a lease in one revision.
    * @param keys must not be used by the caller afterwards
-   * @param then removes the lease, before any read could see it without its keys
+   * @param onDone removes the lease, before any read could see it without its keys
    * @returns as `beginDeleteRange`
    */
-  beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
-    this.#then = then;
+  beginDeleteKeys(keys: string[], onDone: () => void): DeleteRangeResult | null {
+    this.#onTxnDone = onDone;
     this.#counts.deleteKeys(keys.length);
     return this.#run(deleteKeys(this.#openTxn({ needsResponse: false }), keys, this.#turn));
   }
@@ -361,26 +361,26 @@ export class MvccStore {
   }
 
   #run<T extends Applied>(task: Slices<T>): T | null {
-    this.#open = task;
-    return this.goOn();
+    this.#openSlices = task;
+    return this.continueTxn();
   }
 
   /** Continues the open transaction for one slice. @returns the transaction's result, or null if it is not done yet */
-  goOn<T extends Applied>(): T | null {
+  continueTxn<T extends Applied>(): T | null {
     this.#turn.keys = this.#options.txnSliceKeys;
-    const { done, value } = (this.#open as Slices<Applied>).next();
+    const { done, value } = (this.#openSlices as Slices<Applied>).next();
     this.applyMeter?.add('key-applied', this.#options.txnSliceKeys - this.#turn.keys);
     if (done !== true) {
-      this.#waiting ??= [];
+      this.#waitingReads ??= [];
       return null;
     }
-    this.#open = null;
+    this.#openSlices = null;
     this.#commit(value);
-    const then = this.#then;
-    this.#then = null;
-    then?.();
-    const waiting = this.#waiting;
-    this.#waiting = null;
+    const onDone = this.#onTxnDone;
+    this.#onTxnDone = null;
+    onDone?.();
+    const waiting = this.#waitingReads;
+    this.#waitingReads = null;
     if (waiting !== null) {
       for (const read of waiting) read();
       this.#wake();
@@ -394,8 +394,8 @@ export class MvccStore {
   }
 
   /** Like `beginDeleteKeys`, all at once. */
-  applyDeleteKeys(keys: string[], then: () => void): DeleteRangeResult {
-    return this.beginDeleteKeys(keys, then) ?? this.#finish();
+  applyDeleteKeys(keys: string[], onDone: () => void): DeleteRangeResult {
+    return this.beginDeleteKeys(keys, onDone) ?? this.#finish();
   }
 
   /** Like `beginTxn`, all at once. */
@@ -405,7 +405,7 @@ export class MvccStore {
 
   #finish<T extends Applied>(): T {
     for (;;) {
-      const result = this.goOn<T>();
+      const result = this.continueTxn<T>();
       if (result !== null) return result;
     }
   }
@@ -425,7 +425,7 @@ export class MvccStore {
   /** Does one bounded slice of pending work. @returns whether to call again at once */
   step(): boolean {
     this.#woken = false;
-    if (this.#closed || this.#waiting !== null) return false;
+    if (this.#closed || this.#waitingReads !== null) return false;
     this.#stepping = true;
     let more = this.watch.step();
     more = this.#reads.step() || more;
@@ -436,7 +436,7 @@ export class MvccStore {
     }
     more = this.#stepMeasuring() || more;
     this.#stepping = false;
-    // A wake-up during this step becomes its return value: the owner calls again.
+    // If something has asked for a wake-up during this step, return true so that the owner calls again.
     this.#woken ||= more;
     return this.#woken;
   }
@@ -517,7 +517,7 @@ export class MvccStore {
     }
     const job = new HashKvJob(space, resolved, this.#options.sliceRows, (err, result) => {
       this.#hashes.delete(job);
-      const isReplacedBySnapshot = space !== this.#space || this.#waiting !== null;
+      const isReplacedBySnapshot = space !== this.#space || this.#waitingReads !== null;
       if (isReplacedBySnapshot && !this.#closed) this.hashKv(revision, cb);
       else cb(err, result);
     });
@@ -529,9 +529,9 @@ export class MvccStore {
    * must not come.
    */
   suspend(): void {
-    assert(this.#open === null, 'mvcc: the content is replaced within a transaction');
-    if (this.#waiting !== null) return;
-    this.#waiting = [];
+    assert(this.#openSlices === null, 'mvcc: the content is replaced within a transaction');
+    if (this.#waitingReads !== null) return;
+    this.#waitingReads = [];
     this.#space.retired = true;
     this.watch.suspend();
     this.#reads.retire(this.#space);
@@ -561,8 +561,8 @@ export class MvccStore {
       this.#newRows = loaded.rows;
       this.#compactor = this.#newCompactor();
       before.moveTo(this.#compactor);
-      const waiting = this.#waiting ?? [];
-      this.#waiting = null;
+      const waiting = this.#waitingReads ?? [];
+      this.#waitingReads = null;
       cb(null);
       this.watch.restored(loaded.space);
       for (const read of waiting) read();

@@ -13,7 +13,7 @@ export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 /** Why a large read was given up: its caller has left, the response is too large for a message, or the read does not fit into memory. */
 export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 
-/** Gets an error or a result. If both are null, a snapshot has replaced the store's content, and the caller must read again. */
+/** Gets either an error, or a result or the reason why there is none. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
 /** Caller that waits for a read. */

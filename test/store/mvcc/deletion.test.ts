@@ -24,7 +24,7 @@ function finish<T extends DeleteRangeResult | TxnResult = DeleteRangeResult>(
   it: TestStore,
 ): { result: T; slices: number } {
   for (let slices = 1; ; slices++) {
-    const result = it.store.goOn<T>();
+    const result = it.store.continueTxn<T>();
     if (result === null) continue;
     it.backend.setApplied(++it.applied, 1);
     return { result: it.answer(result), slices };

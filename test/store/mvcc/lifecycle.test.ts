@@ -175,7 +175,7 @@ describe('the owner of a store', () => {
     subject.store.beginDeleteKeys(['b', 'c'], () => {});
     subject.loop.run();
     expect(subject.store.compactedRows).toBe(0);
-    subject.store.goOn();
+    subject.store.continueTxn();
     subject.loop.run();
     expect(subject.store.compactedRows).toBe(1);
   });

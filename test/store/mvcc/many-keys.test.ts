@@ -169,7 +169,7 @@ test.each<[string, (subject: TestStore) => unknown]>([
 ])('%s in a large store leaves turns to other work', (_, begin) => {
   const subject = storeAfter(manyKeys(5000), { txnSliceKeys: 500 });
   let turns = 1;
-  for (let result = begin(subject); result === null; result = subject.store.goOn()) turns++;
+  for (let result = begin(subject); result === null; result = subject.store.continueTxn()) turns++;
   expect(turns).toBeGreaterThan(5);
   expect(turns).toBeLessThan(20);
 });

@@ -28,7 +28,7 @@ function filled(txnSliceKeys: number): TestStore {
 function applied(it: TestStore, req: Parameters<TestStore['store']['beginTxn']>[0]): [unknown, number] {
   let turns = 1;
   let result = it.store.beginTxn(req);
-  for (; result === null; turns++) result = it.store.goOn<TxnResult>();
+  for (; result === null; turns++) result = it.store.continueTxn<TxnResult>();
   it.backend.setApplied(++it.applied, 1);
   return [plainTxn(it.answer(result)), turns];
 }

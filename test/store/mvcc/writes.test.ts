@@ -136,7 +136,7 @@ describe('the turns of a write', () => {
     const order: string[] = [];
     let result = store.beginDeleteKeys([...'cxeadba'], () => order.push(`lease at ${store.currentRev}`));
     store.whenReadable(() => order.push('read'));
-    while (result === null) result = store.goOn();
+    while (result === null) result = store.continueTxn();
     expect(result).toEqual({ revision: 4, deleted: 4, prevKvs: [] });
     expect(numbers(0, 4).map((sub) => stateOf(subject, `4.${sub}t`).key)).toEqual([...'abce']);
     store.applyDeleteRange(del('a'));

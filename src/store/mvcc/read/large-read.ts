@@ -3,6 +3,7 @@ import { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, LargeRows, ReadAbortReason, ReadCallback, ReadRefusal, RowsCallback } from '../types.js';
 import { sumOf } from './chunk.js';
+import type { Replaced } from './reading.js';
 import type { FetchOwner, ReadTask } from './row-source.js';
 import { RowSource, WAIT } from './row-source.js';
 import type { SmallReads } from './single-key.js';
@@ -52,7 +53,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   /** Error that ended the read after its response. */
   #failure: BackendError | null = null;
 
-  constructor(space: Keyspace, caller: Caller, owner: ReadOwner, cb: ReadCallback<Result>) {
+  constructor(space: Keyspace, caller: Caller, owner: ReadOwner, cb: ReadCallback<Result | Replaced>) {
     this.space = space;
     this.caller = caller;
     this.owner = owner;
@@ -113,7 +114,7 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   /** Ends the read and calls back. If the read has already responded, the caller learns only of an error. */
-  end(err: BackendError | null, result: Result | ReadRefusal | ReadAbortReason | null): void {
+  end(err: BackendError | null, result: Result | Replaced | ReadRefusal | ReadAbortReason | null): void {
     if (this.#task === null) return;
     this.close();
     if (!this.hasResponded) return this.#cb(err, result as never);

@@ -8,7 +8,7 @@ import { KeysOnlyRows } from './keys-only.js';
 import type { ReadOwner } from './large-read.js';
 import { LargeRead } from './large-read.js';
 import { RangePlan } from './plan.js';
-import type { Reading, ReadingResult, Revisions } from './reading.js';
+import type { Reading, ReadingResult, Replaced, Revisions } from './reading.js';
 import { planBranch } from './reading.js';
 import type { ReadTask } from './row-source.js';
 import { memoryOfState } from './states.js';
@@ -34,7 +34,13 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   #chunkBytes = 0;
   readonly #keysOnly = new Map<RangePlan, KeysOnlyRows>();
 
-  constructor(space: Keyspace, reading: Reading, caller: Caller, owner: ReadOwner, cb: ReadCallback<ReadingResult>) {
+  constructor(
+    space: Keyspace,
+    reading: Reading,
+    caller: Caller,
+    owner: ReadOwner,
+    cb: ReadCallback<ReadingResult | Replaced>,
+  ) {
     super(space, caller, owner, cb);
     this.#reading = reading;
   }

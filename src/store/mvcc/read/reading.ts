@@ -24,6 +24,9 @@ export interface ReadingResult {
   readonly large?: LargeRows;
 }
 
+/** A snapshot has replaced the store's content during the read, so the caller must read again. */
+export type Replaced = 'replaced';
+
 /** Revisions of the store at the moment of a read. */
 export interface Revisions {
   readonly currentRev: number;

@@ -8,7 +8,7 @@ import { Fetch } from './fetch.js';
 import type { LargeRead, ReadOwner } from './large-read.js';
 import type { RangePlan } from './plan.js';
 import { LargeRangeRead } from './range-read.js';
-import type { Reading, ReadingResult } from './reading.js';
+import type { Reading, ReadingResult, Replaced } from './reading.js';
 import { planBranch } from './reading.js';
 import { isPlain } from './select.js';
 
@@ -61,7 +61,7 @@ export class ReadScheduler implements ReadOwner {
   }
 
   /** May call back before it returns. */
-  read(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): void {
+  read(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult | Replaced>): void {
     if (this.#largeTries < LARGE_TRIES_MAX && this.#maybeReadAtOnce(space, reading, caller, cb)) return;
     this.#largeTries++;
     this.add(new LargeRangeRead(space, reading, caller, this, cb));
@@ -83,7 +83,12 @@ export class ReadScheduler implements ReadOwner {
     return true;
   }
 
-  #maybeReadAtOnce(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): boolean {
+  #maybeReadAtOnce(
+    space: Keyspace,
+    reading: Reading,
+    caller: Caller,
+    cb: ReadCallback<ReadingResult | Replaced>,
+  ): boolean {
     for (const compare of reading.compare) {
       if (compare.rangeEnd !== '') return false;
       const needsDisk = needsRows(compare) && !space.isInMemory(compare.key);
@@ -122,7 +127,7 @@ export class ReadScheduler implements ReadOwner {
     }
     this.#smallFetchedBytes += bytes;
     wanted.complete(space.backend, { fillCache: true }, (err) => {
-      if (space.retired) cb(null, null);
+      if (space.retired) cb(null, 'replaced');
       else cb(err, err === null ? resultOf() : null);
     });
     return true;
@@ -185,7 +190,7 @@ export class ReadScheduler implements ReadOwner {
    * again.
    */
   retire(space: Keyspace): void {
-    for (const read of this.#reads) if (!read.hasResponded) read.end(null, null);
+    for (const read of this.#reads) if (!read.hasResponded) read.end(null, 'replaced');
     this.detachBelow(space, Number.POSITIVE_INFINITY);
   }
 

@@ -5,7 +5,7 @@ import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { Env, IoCallback } from '../../../base/util/interfaces/env.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/api.js';
-import type { Entry, HardState, Message, Raft, Ready, SoftState } from '../../raft/index.js';
+import type { Entry, HardState, Message, Raft, Ready, SnapshotMeta, SoftState } from '../../raft/index.js';
 import { entryBytes, MessageKind, Role } from '../../raft/index.js';
 import type { Wal } from '../../storage/wal/index.js';
 import type { Applier } from '../state/applier.js';
@@ -59,6 +59,12 @@ interface InFlight {
   readonly token: number;
   readonly messagesAfterPersist: readonly Message[];
   durable: boolean;
+}
+
+interface Install {
+  readonly ready: Ready;
+  readonly snapshot: SnapshotMeta;
+  readonly flight: InFlight;
 }
 
 /**
@@ -242,7 +248,7 @@ export class Pump {
 
   /**
    * Installs a snapshot in an order that survives a crash at any point: first term and vote, with the old commit index, since
-   * the log does not reach the new one yet; then the store; then the log's record of the snapshot.
+   * the log does not reach the new one yet; then the store; then the log's record of the snapshot; and last the new commit index.
    */
   #install(ready: Ready, flight: InFlight): void {
     // Finish an entry that is applied in part, since it cannot be rolled back.
@@ -254,39 +260,47 @@ export class Pump {
     this.#proposals.snapshotInstalled();
     const { hardState, entries, snapshot } = ready;
     assert(snapshot !== null && entries.length === 0, 'pump: a Ready with a snapshot has entries');
-    const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
-    const failed = (err: Error | null): err is Error => {
-      if (err === null) return false;
+    const termAndVote = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
+    failpoint('raftBeforeSaveSnap');
+    const next = this.#installStep(() => this.#swapStore({ ready, snapshot, flight }));
+    this.#wal.save(termAndVote, [], { sync: termAndVote !== null }, next);
+  }
+
+  #swapStore(install: Install): void {
+    const next = this.#installStep(() => this.#recordSnapshot(install));
+    this.#parts.installer.install(install.ready, next);
+  }
+
+  #recordSnapshot(install: Install): void {
+    const next = this.#installStep(() => this.#saveSnapshotCommit(install));
+    this.#wal.saveSnapshot(walSnapshot(install.snapshot), next, true);
+  }
+
+  #saveSnapshotCommit(install: Install): void {
+    const { hardState } = install.ready;
+    failpoint('raftAfterSaveSnap');
+    if (hardState !== null) this.#recordWritten(hardState);
+    const next = this.#installStep(() => this.#endInstall(install));
+    this.#wal.save(hardState, [], { sync: hardState !== null }, next);
+  }
+
+  #endInstall({ snapshot, flight }: Install): void {
+    failpoint('raftBeforeApplySnap');
+    this.#installing = false;
+    this.#durable(flight);
+    failpoint('raftAfterApplySnap');
+    this.#wal.release(snapshot.index);
+    failpoint('raftAfterWALRelease');
+    this.#parts.waker.wake();
+  }
+
+  /** Returns a callback that runs this step of an install, or stops the member if the step before it has failed. */
+  #installStep(step: () => void): IoCallback {
+    return (err) => {
+      if (err === null) return step();
       this.#hasInstallFailed = true;
       this.#env.fatal(err);
-      return true;
     };
-    failpoint('raftBeforeSaveSnap');
-    this.#wal.save(before, [], { sync: before !== null }, (saveError) => {
-      if (failed(saveError)) return;
-      this.#parts.installer.install(ready, (installError) => {
-        if (failed(installError)) return;
-        this.#wal.saveSnapshot(
-          walSnapshot(snapshot),
-          (recordError) => {
-            if (failed(recordError)) return;
-            failpoint('raftAfterSaveSnap');
-            if (hardState !== null) this.#recordWritten(hardState);
-            this.#wal.save(hardState, [], { sync: hardState !== null }, (err) => {
-              if (failed(err)) return;
-              failpoint('raftBeforeApplySnap');
-              this.#installing = false;
-              this.#durable(flight);
-              failpoint('raftAfterApplySnap');
-              this.#wal.release(snapshot.index);
-              failpoint('raftAfterWALRelease');
-              this.#parts.waker.wake();
-            });
-          },
-          true,
-        );
-      });
-    });
   }
 
   #durable(flight: InFlight): void {

@@ -124,7 +124,7 @@ export class Applier {
     for (; this.#next < entries.length; this.#next++) {
       const entry = entries[this.#next] as Entry;
       if (this.#unfinished === null) this.#begin(entry);
-      else this.#finish(this.#whenDone(this.#state.mvcc.goOn<never>(), this.#outcome), this.#unfinished.pending);
+      else this.#finish(this.#whenDone(this.#state.mvcc.continueTxn<never>(), this.#outcome), this.#unfinished.pending);
       if (this.#unfinished !== null) return false;
       divergence.applied(entry.index);
       slowApplies.applied(entry, this.#kind, this.#isSuccess);
