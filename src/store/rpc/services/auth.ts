@@ -55,9 +55,9 @@ function proposed<Req, K extends keyof AuthResults, M>(
 ): Route {
   const encode = (member: MemberApi, value: AuthResults[K]): Buffer =>
     response.encode(fields(headerOf(member, member.revision), value));
-  return unary(rpc, ACCESS.get(kind) ?? 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
-    member.auth.ask<AuthResults[K]>(kind, call.request, call, call.respondWith(encode)),
-  );
+  const ask = (member: MemberApi, _request: Req, call: UnaryCall): void =>
+    member.auth.ask<AuthResults[K]>(kind, call.request, call, call.respondWith(encode));
+  return unary(rpc, ask, { access: ACCESS.get(kind) ?? 'root' });
 }
 
 /** Like `proposed`, for a response that has only a header. */
@@ -75,8 +75,8 @@ export const authRoutes: Route[] = [
     enabled,
     authRevision: revision,
   })),
-  unary(Auth.Authenticate, 'anybody', authenticate),
-  unary(Auth.UserAdd, 'root', userAdd),
+  unary(Auth.Authenticate, authenticate, { access: 'anybody' }),
+  unary(Auth.UserAdd, userAdd, { access: 'root' }),
   proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles) => ({
     header,
     roles: [...roles],
@@ -86,7 +86,7 @@ export const authRoutes: Route[] = [
     users: [...users],
   })),
   change(Auth.UserDelete, InternalKind.AUTH_USER_DELETE, AuthUserDeleteResponse),
-  unary(Auth.UserChangePassword, 'root', userChangePassword),
+  unary(Auth.UserChangePassword, userChangePassword, { access: 'root' }),
   change(Auth.UserGrantRole, InternalKind.AUTH_USER_GRANT_ROLE, AuthUserGrantRoleResponse),
   change(Auth.UserRevokeRole, InternalKind.AUTH_USER_REVOKE_ROLE, AuthUserRevokeRoleResponse),
   change(Auth.RoleAdd, InternalKind.AUTH_ROLE_ADD, AuthRoleAddResponse),

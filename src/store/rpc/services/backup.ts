@@ -6,7 +6,9 @@ import type { Route } from './route.js';
 import { unary } from './route.js';
 
 export const backupRoutes: Route[] = [
-  unary(Keel.BackupNow, 'root', (member, _request, call) => member.backupNow(call, call.respondWith(encodeSnapshot))),
+  unary(Keel.BackupNow, (member, _request, call) => member.backupNow(call, call.respondWith(encodeSnapshot)), {
+    access: 'root',
+  }),
 ];
 
 function encodeSnapshot(member: MemberApi, { revision, file, size }: BackupSnapshot): Buffer {

@@ -15,11 +15,11 @@ import { unary } from './route.js';
 
 /** etcdserverpb.Cluster. */
 export const clusterRoutes: Route[] = [
-  checkingUrls(unary(Cluster.MemberAdd, 'root', memberAdd)),
-  unary(Cluster.MemberRemove, 'root', memberRemove),
-  unary(Cluster.MemberUpdate, 'root', memberUpdate),
-  unary(Cluster.MemberList, 'user', memberList),
-  unary(Cluster.MemberPromote, 'root', memberPromote),
+  checkingUrls(unary(Cluster.MemberAdd, memberAdd, { access: 'root' })),
+  unary(Cluster.MemberRemove, memberRemove, { access: 'root' }),
+  unary(Cluster.MemberUpdate, memberUpdate, { access: 'root' }),
+  unary(Cluster.MemberList, memberList, { access: 'user' }),
+  unary(Cluster.MemberPromote, memberPromote, { access: 'root' }),
 ];
 
 /** Refuses invalid URLs before the permission is checked, as etcd does. */

@@ -6,12 +6,11 @@ import { headerOf } from '../header.js';
 import { unary } from './route.js';
 
 /** Maintenance.Downgrade (store/server/requests/downgrade.ts). */
-export const downgradeRoute = unary(
-  Maintenance.Downgrade,
-  'root',
-  (member: MemberApi, request: DowngradeRequest, call: UnaryCall) =>
-    member.downgrade(request, call, call.respondWith(encodeDowngrade)),
-);
+export const downgradeRoute = unary(Maintenance.Downgrade, downgrade, { access: 'root' });
+
+function downgrade(member: MemberApi, request: DowngradeRequest, call: UnaryCall): void {
+  member.downgrade(request, call, call.respondWith(encodeDowngrade));
+}
 
 /** @param version the cluster's version, as major.minor */
 function encodeDowngrade(member: MemberApi, version: string): Buffer {

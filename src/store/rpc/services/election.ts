@@ -19,11 +19,13 @@ import { Waiter } from './waiter.js';
 
 /** v3electionpb.Election. */
 export const electionRoutes: Route[] = [
-  stream(Election.Campaign, 'by-request', (member, call, context) => new CampaignCall(member, call, context)),
-  unary(Election.Proclaim, 'by-request', proclaim),
-  unary(Election.Leader, 'by-request', leader),
-  stream(Election.Observe, 'by-request', (member, call, context) => new ObserveCall(member, call, context)),
-  unary(Election.Resign, 'by-request', resign),
+  stream(Election.Campaign, (member, call, context) => new CampaignCall(member, call, context), {
+    access: 'by-request',
+  }),
+  unary(Election.Proclaim, proclaim, { access: 'by-request' }),
+  unary(Election.Leader, leader, { access: 'by-request' }),
+  stream(Election.Observe, (member, call, context) => new ObserveCall(member, call, context), { access: 'by-request' }),
+  unary(Election.Resign, resign, { access: 'by-request' }),
 ];
 
 const NO_KEY = unknown('"leader" field must be provided');

@@ -15,9 +15,9 @@ import { stream, unary } from './route.js';
 
 /** grpc.health.v1.Health. Knows one service, '', which is SERVING as long as the server runs. */
 export const healthRoutes: Route[] = [
-  unary(Health.Check, 'anybody', check),
-  stream(Health.Watch, 'anybody', (_member, call) => new HealthWatchCall(call)),
-  unary(Health.List, 'anybody', list),
+  unary(Health.Check, check, { access: 'anybody' }),
+  stream(Health.Watch, (_member, call) => new HealthWatchCall(call), { access: 'anybody' }),
+  unary(Health.List, list, { access: 'anybody' }),
 ];
 
 const SERVING = HealthCheckResponse.encode({ status: ServingStatus.SERVING });

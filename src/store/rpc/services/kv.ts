@@ -34,16 +34,14 @@ import { stream, unary } from './route.js';
 
 /** etcdserverpb.KV. */
 export const kvRoutes: Route[] = [
-  unary(KV.Range, 'by-request', range, (request) => request.serializable),
-  stream(
-    KV.RangeStream,
-    'by-request',
-    (member, call, context) => new RangeStreamCall(member, call, context.responseEnv),
-  ),
-  unary(KV.Put, 'by-request', put),
-  unary(KV.DeleteRange, 'by-request', deleteRange),
-  unary(KV.Txn, 'by-request', txn),
-  unary(KV.Compact, 'root', compact),
+  unary(KV.Range, range, { access: 'by-request', onLearner: (request) => request.serializable }),
+  stream(KV.RangeStream, (member, call, context) => new RangeStreamCall(member, call, context.responseEnv), {
+    access: 'by-request',
+  }),
+  unary(KV.Put, put, { access: 'by-request' }),
+  unary(KV.DeleteRange, deleteRange, { access: 'by-request' }),
+  unary(KV.Txn, txn, { access: 'by-request' }),
+  unary(KV.Compact, compact, { access: 'root' }),
 ];
 
 const ONE_EMPTY_ROW = [EMPTY];

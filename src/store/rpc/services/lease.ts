@@ -16,11 +16,11 @@ import { stream, unary } from './route.js';
 
 /** etcdserverpb.Lease. */
 export const leaseRoutes: Route[] = [
-  unary(Lease.LeaseGrant, 'user', grant),
-  unary(Lease.LeaseRevoke, 'by-request', revoke),
-  stream(Lease.LeaseKeepAlive, 'by-request', (member, call) => new KeepAliveCall(member, call)),
-  unary(Lease.LeaseTimeToLive, 'by-request', timeToLive),
-  unary(Lease.LeaseLeases, 'by-request', leases),
+  unary(Lease.LeaseGrant, grant, { access: 'user' }),
+  unary(Lease.LeaseRevoke, revoke, { access: 'by-request' }),
+  stream(Lease.LeaseKeepAlive, (member, call) => new KeepAliveCall(member, call), { access: 'by-request' }),
+  unary(Lease.LeaseTimeToLive, timeToLive, { access: 'by-request' }),
+  unary(Lease.LeaseLeases, leases, { access: 'by-request' }),
 ];
 
 function grant(member: MemberApi, request: LeaseGrantRequest, call: UnaryCall): void {

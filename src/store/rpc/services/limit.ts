@@ -16,7 +16,7 @@ import { unary } from './route.js';
 
 const SECONDS_DEFAULT = 3600;
 
-export const limitRoutes: Route[] = [unary(Keel.Limit, 'root', limit, true)];
+export const limitRoutes: Route[] = [unary(Keel.Limit, limit, { access: 'root', onLearner: true })];
 
 function limit(member: MemberApi, request: LimitRequest, call: UnaryCall): void {
   const change = changeOf(request);

@@ -11,8 +11,8 @@ import { Waiter } from './waiter.js';
 
 /** v3lockpb.Lock. */
 export const lockRoutes: Route[] = [
-  stream(Lock.Lock, 'by-request', (member, call, context) => new LockCall(member, call, context)),
-  unary(Lock.Unlock, 'by-request', unlock),
+  stream(Lock.Lock, (member, call, context) => new LockCall(member, call, context), { access: 'by-request' }),
+  unary(Lock.Unlock, unlock, { access: 'by-request' }),
 ];
 
 const NOTHING = Buffer.alloc(0);

@@ -18,14 +18,14 @@ import { stream, unary } from './route.js';
 
 /** etcdserverpb.Maintenance. */
 export const maintenanceRoutes: Route[] = [
-  unary(Maintenance.Alarm, 'by-request', alarm),
-  unary(Maintenance.Status, 'user', status, true),
-  unary(Maintenance.Defragment, 'root', defragment),
-  unary(Maintenance.Hash, 'root', hash),
-  unary(Maintenance.HashKV, 'root', hashKv, true),
+  unary(Maintenance.Alarm, alarm, { access: 'by-request' }),
+  unary(Maintenance.Status, status, { access: 'user', onLearner: true }),
+  unary(Maintenance.Defragment, defragment, { access: 'root' }),
+  unary(Maintenance.Hash, hash, { access: 'root' }),
+  unary(Maintenance.HashKV, hashKv, { access: 'root', onLearner: true }),
   downgradeRoute,
-  unary(Maintenance.MoveLeader, 'root', moveLeader),
-  stream(Maintenance.Snapshot, 'root', (member, call) => new SnapshotCall(member, call), true),
+  unary(Maintenance.MoveLeader, moveLeader, { access: 'root' }),
+  stream(Maintenance.Snapshot, (member, call) => new SnapshotCall(member, call), { access: 'root', onLearner: true }),
 ];
 
 function alarm(member: MemberApi, request: AlarmRequest, call: UnaryCall): void {

@@ -16,9 +16,8 @@ export function reflectionRoutes(load: () => Promise<Reflector>): Route[] {
     const rpc = { service, name, path: `/${service}/${name}`, clientStreaming: true, serverStreaming: true };
     return stream(
       { ...rpc, request: request!, response: response!, gateway: [] },
-      'anybody',
       (_member, call) => new ReflectionCall(call, load()),
-      true,
+      { access: 'anybody', onLearner: true },
     );
   });
 }

@@ -47,11 +47,10 @@ export interface StreamContext {
 export function unary<Req>(
   // biome-ignore lint/suspicious/noExplicitAny: the response is the handler's business.
   rpc: Rpc<Req, any>,
-  access: Access,
   run: Run<Req>,
-  learner: false | true | ((request: Req) => boolean) = false,
+  { access, onLearner = false }: { access: Access; onLearner?: boolean | ((request: Req) => boolean) },
 ): UnaryRoute {
-  return { kind: 'unary', rpc: rpc as Rpc, access, run: guarded(access, run), learner } as UnaryRoute;
+  return { kind: 'unary', rpc: rpc as Rpc, access, run: guarded(access, run), learner: onLearner } as UnaryRoute;
 }
 
 type Run<Req> = (member: MemberApi, request: Req, call: UnaryCall) => void;
@@ -73,9 +72,8 @@ function guarded<Req>(access: Access, run: Run<Req>): Run<Req> {
 export function stream(
   // biome-ignore lint/suspicious/noExplicitAny: streams decode their messages themselves.
   rpc: Rpc<any, any>,
-  access: StreamRoute['access'],
   open: StreamRoute['open'],
-  learner = false,
+  { access, onLearner = false }: { access: StreamRoute['access']; onLearner?: boolean },
 ): StreamRoute {
-  return { kind: 'stream', rpc: rpc as Rpc, access, open, learner };
+  return { kind: 'stream', rpc: rpc as Rpc, access, open, learner: onLearner };
 }

@@ -11,7 +11,7 @@ import { unary } from './route.js';
 const LIMIT_DEFAULT = 10;
 
 /** keelpb.Keel. */
-export const topRoutes: Route[] = [unary(Keel.Top, 'root', top, true)];
+export const topRoutes: Route[] = [unary(Keel.Top, top, { access: 'root', onLearner: true })];
 
 function top(member: MemberApi, request: TopRequest, call: UnaryCall): void {
   const invalid = (text: string): void => call.refuse({ code: Code.INVALID_ARGUMENT, message: `keel: ${text}` });

@@ -12,7 +12,7 @@ import { refusedReason, WatchPermits } from './watch-permits.js';
 
 /** etcdserverpb.Watch. */
 export const watchRoutes: Route[] = [
-  stream(Watch.Watch, 'by-request', (member, call, context) => new WatchCall(member, call, context)),
+  stream(Watch.Watch, (member, call, context) => new WatchCall(member, call, context), { access: 'by-request' }),
 ];
 
 /**
@@ -79,7 +79,7 @@ class WatchCall implements StreamHandlers {
     const hadLeader = this.#member.hasLeader;
     const refused = {
       fail: (err: ServerError): void => {
-        // A member that was cut off cannot know a token from a later login. Clients give a refused watch up, so it waits on.
+        // A member that was cut off cannot know a token from a later login. Clients do not retry a rejected watch, so it waits instead.
         const isUnchecked = err.code === 'ERR_INVALID_AUTH_TOKEN' && this.#call.identity.isPending;
         if (isUnchecked && !(hadLeader && this.#member.hasLeader) && !this.#call.hasEnded) return this.#create(request);
         this.#call.trace?.served(statusOf(err));
