@@ -3,7 +3,7 @@ import type { ClusterMember } from './cluster-config.js';
 import type { Faults } from './faults.js';
 import type { ListedMember, MemberReport } from './member-channel.js';
 import type { ClusterStatus, MemberStatus } from './status.js';
-import { isSameMember } from './stored-members.js';
+import { isSameMember, largestClusters } from './stored-members.js';
 
 /** A member gives a read up after 7 s by default, and needs some of that time itself. */
 export const READ_DELAY_MS_MAX = 6500;
@@ -54,11 +54,9 @@ export class ClusterView {
     return reports.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
   }
 
-  /** As at the start, the cluster is the one to which most members belong. */
   #isOfAnotherCluster({ report }: MemberView): boolean {
     const ids = this.members.flatMap((member) => member.report?.clusterId ?? []);
-    const sizeOf = (clusterId: string): number => ids.filter((id) => id === clusterId).length;
-    return report !== null && ids.some((id) => sizeOf(id) > sizeOf(report.clusterId));
+    return report !== null && !largestClusters(ids).includes(report.clusterId);
   }
 
   #localOf({ id, peerUrls }: ListedMember): MemberView | undefined {

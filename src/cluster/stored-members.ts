@@ -50,6 +50,17 @@ function parseMembers(json: string): StoredMember[] {
 }
 
 /**
+ * Decides which cluster the local members are: the one to which most of them belong.
+ * @param clusterIds one for each member
+ * @returns the ID of that cluster, or several IDs if there is a tie
+ */
+export function largestClusters(clusterIds: readonly string[]): string[] {
+  const sizeOf = (clusterId: string): number => clusterIds.filter((id) => id === clusterId).length;
+  const largest = Math.max(...clusterIds.map(sizeOf));
+  return [...new Set(clusterIds)].filter((clusterId) => sizeOf(clusterId) === largest);
+}
+
+/**
  * Compares the file with the cluster that most members belong to. A list may be out of date, so the closest one counts.
  * @param lists at least one
  */
@@ -57,10 +68,11 @@ export function compareMembers(
   config: ClusterConfig,
   lists: readonly StoredList[],
 ): { list: StoredList; mismatches: Mismatch[] } {
-  const size = ({ clusterId }: StoredList): number => lists.filter((other) => other.clusterId === clusterId).length;
+  const largest = largestClusters(lists.map(({ clusterId }) => clusterId));
   const [best] = lists
+    .filter(({ clusterId }) => largest.includes(clusterId))
     .map((list) => ({ list, mismatches: mismatchesWith(config, list, lists) }))
-    .sort((a, b) => size(b.list) - size(a.list) || a.mismatches.length - b.mismatches.length);
+    .sort((a, b) => a.mismatches.length - b.mismatches.length);
   return best!;
 }
 
