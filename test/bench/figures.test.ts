@@ -173,7 +173,7 @@ describe('the figures of keel bench', () => {
     const store = storeWith((n) => (n === 105 || n === 125 ? 200 : 20));
     const { figures, notes } = await bench(store, '--sweep');
     expect(figures.rateWithinLimit).toBeGreaterThan(45);
-    expect(notes).toContain('the answer is uncertain');
+    expect(notes).toContain('the result is uncertain');
   });
 
   test('of a sweep name no rate if every put is slower than the limit', async () => {

@@ -219,8 +219,8 @@ describe('the traffic of Kubernetes', () => {
   });
 
   test.each([
-    ['a write', wire.KV.Txn.path, 'has refused a write'],
-    ['a list', wire.KV.Range.path, 'has refused a page of a list'],
+    ['a write', wire.KV.Txn.path, 'has rejected a write'],
+    ['a list', wire.KV.Range.path, 'has rejected a page of a list'],
     ['a watch', wire.Watch.Watch.path, 'has ended the watch of'],
   ])('fails if %s is refused', async (_, refused, text) => {
     await expect(run([{ request: (path) => path !== refused }])).rejects.toThrow(text);

@@ -41,7 +41,7 @@ test(
         await page.getByRole('button', { name: 'Top' }).click();
         await page.getByText('This view needs Keel').waitFor(WAIT);
         await cluster.kill9(leader);
-        await page.getByText(new RegExp(`^m\\d leads, ${leader} not answering$`)).waitFor(WAIT);
+        await page.getByText(new RegExp(`^m\\d leads, ${leader} not responding$`)).waitFor(WAIT);
         expect(browser.errors).toEqual([]);
       } finally {
         ui.kill();

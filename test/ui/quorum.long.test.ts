@@ -12,7 +12,7 @@ test('the page says "live" only with a quorum, and leaves a member that is cut o
     const live = page.getByText('live', { exact: true });
     await live.waitFor();
     for (const member of others) await member.kill();
-    await page.getByText('No quorum answers').waitFor();
+    await page.getByText('No quorum responds').waitFor();
     expect(await live.count()).toBe(0);
     for (const member of others) await member.restart();
     await live.waitFor();

@@ -92,7 +92,7 @@ describe("the store's page", needs('chromium'), () => {
     const health = page.getByRole('status');
     await health.getByText(`${dying} leads, all 3 members are well`).waitFor(WAIT);
     await world.cluster.kill9(dying);
-    await health.getByText(new RegExp(`^m\\d leads, ${dying} not answering$`)).waitFor(WAIT);
+    await health.getByText(new RegExp(`^m\\d leads, ${dying} not responding$`)).waitFor(WAIT);
     expect(await health.textContent()).toContain(await world.cluster.leader());
     await ctl('put', '/after', 'the election');
     await page.getByRole('button', { name: '/after the election' }).waitFor(WAIT);

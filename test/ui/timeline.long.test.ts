@@ -75,7 +75,7 @@ describe('the timeline', needs('chromium'), () => {
     for (const fault of ['pause', 'kill'] as const) {
       await shows(page, own.name, /^(Leader|Follower)/);
       await own[fault]();
-      await shows(page, own.name, /^Does not answer/);
+      await shows(page, own.name, /^Does not respond/);
       await grows(page, other.name);
       await shows(page, other.name, /^(Leader|Follower)/);
       if (fault === 'pause') await own.resume();

@@ -3,9 +3,9 @@ import type { SendQueue } from '../memory/index.js';
 /** Reasons to close a connection from this side, as metric labels, each with advice for the owner of the client. */
 export const WAYS_OUT = {
   frames: 'no gRPC client needs so many: update the client library, or look for a proxy that repeats them',
-  cancellations: 'let calls be answered, or give them longer time-outs',
+  cancellations: 'wait for the responses to calls, or give the calls longer time-outs',
   pings: 'have the client ping less often, or lower --grpc-keepalive-min-time',
-  unread: 'read the answers, or ask for less at once',
+  unread: 'read the responses, or ask for less at once',
   memory: 'ask for less at once, or spread the clients over more members',
   headers: 'send less metadata with a call',
   silence: 'look at the network: the client began and did not go on',

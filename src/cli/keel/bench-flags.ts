@@ -252,7 +252,7 @@ function checkFolder(dir: string, flag: string): void {
   } catch {
     // The advice is the same for every cause.
   }
-  throw new Error(`${flag}: name a folder that exists, and in which you may write`);
+  throw new Error(`${flag}: name a directory that exists, and in which you may write`);
 }
 
 function checkEtcd(program: string): void {

@@ -62,7 +62,7 @@ export async function envtestCommand(args: readonly string[]): Promise<void> {
   if (wantsHelp(args)) return void process.stdout.write(USAGE);
   try {
     const { flags, words } = parseFlags(ENVTEST_FLAGS, args);
-    if (words.length !== 1) throw new FlagError('keel envtest takes one folder');
+    if (words.length !== 1) throw new FlagError('keel envtest takes one directory');
     if (process.platform === 'win32')
       throw new Error('keel envtest writes shell scripts, which Windows does not run; use it in WSL');
     const dir = resolve(words[0]!);

@@ -102,9 +102,11 @@ function parseArguments(args: readonly string[]): Arguments {
   const checks = flags.bool('check');
   const isJson = wantsJson(flags);
   const [dir, ...machines] = words;
-  if (dir === undefined) throw new FlagError('keel init takes a folder and its machines: DIR NAME=HOST...');
+  if (dir === undefined) throw new FlagError('keel init takes a directory and its machines: DIR NAME=HOST...');
   if (/^[^/\\]*=/.test(dir)) {
-    throw new FlagError(`the folder comes first, and ${dir} looks like a machine. If it is the folder, write ./${dir}`);
+    throw new FlagError(
+      `the directory comes first, and ${dir} looks like a machine. If it is the directory, write ./${dir}`,
+    );
   }
   const changes = machines.length + removals.length + users.length > 0 || backupUrl !== undefined || renews;
   if (checks && (changes || caRound !== undefined))

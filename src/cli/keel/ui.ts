@@ -58,7 +58,7 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
       const answer = (await json(response).catch(() => null)) as { members?: { clientURLs?: string[] }[] } | null;
       const advertised = (answer?.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
       if (answer !== null) return advertised.filter((one) => URL.canParse(one)).map(originOf);
-      reasons.push(`${url} answers with status ${response.statusCode} and no JSON: ${otherPort(url)}`);
+      reasons.push(`${url} responds with status ${response.statusCode} and no JSON: ${otherPort(url)}`);
     } catch (err) {
       reasons.push(whyNot(url, ((err as Error).cause ?? err) as NodeJS.ErrnoException));
     }
@@ -76,10 +76,10 @@ function whyNot(url: string, { code = '', message }: NodeJS.ErrnoException): str
       'NODE_EXTRA_CA_CERTS=<ca.pem>, and add that file to the authorities of the browser, which calls the member itself'
     );
   }
-  if (message.startsWith('tls: ')) return `the certificate of ${url} is refused: ${message}`;
-  if (/^(ERR_SSL|EPROTO$)/.test(code)) return `${url} does not answer with TLS (${code}): try http://`;
+  if (message.startsWith('tls: ')) return `the certificate of ${url} is rejected: ${message}`;
+  if (/^(ERR_SSL|EPROTO$)/.test(code)) return `${url} does not respond with TLS (${code}): try http://`;
   if (/^(ECONNRESET|EPIPE|HPE_)/.test(code)) return `${url} closes the connection: ${otherPort(url)}`;
-  return `nobody answers at ${url} (${message || code})`;
+  return `nobody responds at ${url} (${message || code})`;
 }
 
 function otherPort(url: string): string {

@@ -28,6 +28,6 @@ export async function askKeel<Req, Res>(
       unreachable.add(endpoint);
     }
   }
-  const others = unreachable.size === 0 ? '' : `; there is no answer from ${[...unreachable].join(', ')}`;
+  const others = unreachable.size === 0 ? '' : `; there is no response from ${[...unreachable].join(', ')}`;
   throw new Fail(Exit.BAD_FEATURE, `${needs}, and this server is etcd or an older Keel${others}`);
 }

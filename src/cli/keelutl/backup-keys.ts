@@ -88,7 +88,7 @@ function scratchFolder(io: Io): string {
   } catch (err) {
     // A folder that does not exist is more likely a typing mistake in TMPDIR, and is reported later.
     if ((err as NodeJS.ErrnoException).code === 'ENOENT') return tmpdir();
-    io.err(`${tmpdir()} is read-only, so the old state is built in ${process.cwd()}; TMPDIR names another folder\n`);
+    io.err(`${tmpdir()} is read-only, so the old state is built in ${process.cwd()}; TMPDIR names another directory\n`);
     return process.cwd();
   }
   return tmpdir();

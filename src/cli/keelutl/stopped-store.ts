@@ -39,7 +39,8 @@ export async function withStore<T>(
 /** @throws Fail if the directory has no store, which opening it would create */
 export function storeFolderOf(dataDir: string): string {
   const dir = storeFolder(dataDir);
-  if (!existsSync(join(dir, 'KEEL'))) throw new Fail(Exit.ERROR, `${dataDir} is not the data folder of a keel member`);
+  if (!existsSync(join(dir, 'KEEL')))
+    throw new Fail(Exit.ERROR, `${dataDir} is not the data directory of a keel member`);
   return dir;
 }
 

@@ -78,7 +78,7 @@ function whyEnded(request: LockRequest, reason: unknown, place: Place | null): K
   if (reason !== TOO_LONG) return KeelError.canceled(reason);
   const isBehindOthers = place !== null && place.revision !== 0 && place.header === null;
   if (isBehindOthers) return locked(request, `is still taken: the wait timed out after ${request.waitMs} ms`);
-  const message = `the wait for ${request.target.subject} timed out after ${request.waitMs} ms, before the store had answered`;
+  const message = `the wait for ${request.target.subject} timed out after ${request.waitMs} ms, before the store had responded`;
   return new KeelError('ERR_DEADLINE_EXCEEDED', message, { grpcCode: GrpcCode.DEADLINE_EXCEEDED });
 }
 

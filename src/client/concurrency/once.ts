@@ -106,7 +106,7 @@ async function inTurn<T>(
     await turns.take(job, wait.signal);
   } catch (err) {
     if (signal.aborted) throw err;
-    const message = `the job ${quoted(key)} timed out after ${timeoutMs} ms: the store has not answered for an earlier tick`;
+    const message = `the job ${quoted(key)} timed out after ${timeoutMs} ms: the store has not responded for an earlier tick`;
     throw new KeelError('ERR_DEADLINE_EXCEEDED', message, { grpcCode: GrpcCode.DEADLINE_EXCEEDED });
   } finally {
     if (timer !== null) timers.clear(timer);

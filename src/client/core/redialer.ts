@@ -132,7 +132,7 @@ export class Redialer {
     this.#usedAt = this.#env.clock.now();
     this.checkPassed();
     this.#onReplaced();
-    this.#options.onReconnect?.(this.#url, 'the member had no leader, or did not answer');
+    this.#options.onReconnect?.(this.#url, 'the member had no leader, or did not respond');
     for (const user of [...this.#users]) user.moved();
     old?.close();
   }

@@ -142,7 +142,7 @@ export class StreamKeeper implements ConnectionUser {
   abandon(): void {
     if (this.#endpoint !== null) {
       this.#link.endpoints.suspect(this.#endpoint);
-      this.#link.endpoints.reconnecting(this.#endpoint, 'the member did not answer');
+      this.#link.endpoints.reconnecting(this.#endpoint, 'the member did not respond');
     }
     if (this.#slow === null) {
       this.#slow = this.#stream;

@@ -255,7 +255,7 @@ export class UnaryCall implements Call, ConnectionUser {
     if (slow.has(endpoint)) attempt.cancel();
     else slow.set(endpoint, attempt);
     this.#endAttempt();
-    this.#options.onRetry?.(endpoint.url, 'the member did not answer');
+    this.#options.onRetry?.(endpoint.url, 'the member did not respond');
     return endpoint;
   }
 

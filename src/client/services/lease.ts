@@ -224,7 +224,7 @@ function lossError(loss: LeaseLoss): KeelError {
     case 'expired':
       return leaseNotFound();
     case 'unreachable':
-      return new KeelError('ERR_LEASE_LOST', 'lease was not renewed for its whole TTL: no member answered', {
+      return new KeelError('ERR_LEASE_LOST', 'lease was not renewed for its whole TTL: no member responded', {
         grpcCode: GrpcCode.UNAVAILABLE,
       });
     case 'failed':

@@ -6,7 +6,7 @@ const REASON =
 const OPENSSL = /^\w*:error:\w+:[^:]*:[^:]*:([^:]+):.*$/s;
 
 const PLAINER: readonly (readonly [RegExp, string])[] = [
-  [/^Failed to connect$/, 'it was closed before an answer'],
+  [/^Failed to connect$/, 'it was closed before a response'],
   [/^Name resolution failed: lookup \S+ (.*)$/, 'its name has no address ($1)'],
 ];
 
@@ -21,7 +21,7 @@ const OVER_TLS: readonly (readonly [RegExp, string])[] = [
     /is valid for|not valid for any|IP SANs/,
     'the endpoint must be a name or address that the certificate is for, unless tls.servername gives one',
   ],
-  [/^it was closed|alert/, 'why the client was refused is in the log of the member'],
+  [/^it was closed|alert/, 'why the client was rejected is in the log of the member'],
   [NO_TLS, 'if no TLS is spoken there, the endpoint begins with http://'],
 ];
 

@@ -32,7 +32,7 @@ export async function checkKubernetesPrograms({ kubernetesBin, node, log }: Kube
     throw new KubeConfigError("--kubernetes-bin does not work with --node=process, which needs Keel's controllers");
   }
   const served = Number.parseInt(KUBERNETES_VERSION.minor, 10);
-  const needed = `the folder must hold ${MANAGER} and ${SCHEDULER} of Kubernetes 1.${served}`;
+  const needed = `the directory must hold ${MANAGER} and ${SCHEDULER} of Kubernetes 1.${served}`;
   const check = async (program: string): Promise<void> => {
     const path = resolve(kubernetesBin, program);
     const { stdout } = await promisify(execFile)(path, ['--version'], { timeout: VERSION_MS }).catch((err) => {

@@ -59,14 +59,14 @@ export function checkLocks(log: readonly LogRevision[], { holdings, leaders, den
     }
     for (let next = starting[starts]; next !== undefined && next.from <= revision; next = starting[++starts]) {
       holding.push(next);
-      if (next.exact && !kvs.has(next.key)) report('lock held', `${next.key} was answered and is not there`, revision);
+      if (next.exact && !kvs.has(next.key)) report('lock held', `${next.key} was returned and is not there`, revision);
     }
     holding = holding.filter((held) => revision <= held.until && kvs.has(held.guard));
     for (const held of holding) checkHolding(held, revision);
     for (let next = asked[asks]; next !== undefined && next.revision <= revision; next = asked[++asks]) {
       const expected = oldest(next.name);
       if (sameKv(next.kv, expected)) continue;
-      report('leader', `${JSON.stringify(next.kv)} was answered, not ${JSON.stringify(expected)}`, revision);
+      report('leader', `${JSON.stringify(next.kv)} was returned, not ${JSON.stringify(expected)}`, revision);
     }
     // While the lease is alive, the key must have existed all the time.
     for (const { holding: held, revision: at } of denials) {

@@ -59,7 +59,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     const revision = record.response.revision;
     if (record.op.kind === 'range' && record.op.revision > 0) continue; // history reads: see checkHistoryReads
     if (revision < initial.revision || revision > last) {
-      report('known revision', `the answer's revision is not in ${initial.revision}..${last}`, [record], [revision]);
+      report('known revision', `the response's revision is not in ${initial.revision}..${last}`, [record], [revision]);
       continue;
     }
     if (record.op.kind === 'revoke') {
@@ -71,7 +71,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
 
   function place(record: OpRecord, revision: number, write: boolean): void {
     if (write && revision === initial.revision) {
-      report('known revision', 'a write answered with the revision from before the log', [record], [revision]);
+      report('known revision', 'the response to a write has the revision from before the log', [record], [revision]);
       return;
     }
     const entry = { record, revision, write };
@@ -121,7 +121,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     if (owners.length > 1) {
       report(
         'one write a revision',
-        'answered writes share a revision',
+        'acknowledged writes share a revision',
         owners.map((o) => o.record),
         [revision],
       );
@@ -138,7 +138,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
       } else if (!sameResponse(expected.response, record.response!)) {
         report(
           'answer of a write',
-          `the answer is wrong${contrastAnswers(expected.response, record.response!)}`,
+          `the response is wrong${contrastAnswers(expected.response, record.response!)}`,
           [record],
           [revision],
         );
@@ -161,7 +161,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
       if (expected.events.length > 0 || !sameResponse(expected.response, record.response!)) {
         report(
           'answer of a read',
-          `the answer is wrong${contrastAnswers(expected.response, record.response!)}`,
+          `the response is wrong${contrastAnswers(expected.response, record.response!)}`,
           [record],
           [state.revision],
         );
@@ -222,7 +222,7 @@ function checkHistoryReads(
     if (!sameResponse(expected, response)) {
       report(
         'answer of a history read',
-        `the answer is wrong${contrastAnswers(expected, response)}`,
+        `the response is wrong${contrastAnswers(expected, response)}`,
         [record],
         [revision],
       );

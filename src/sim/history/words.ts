@@ -86,7 +86,7 @@ function resultText(response: Response): string {
 
 export function answerText({ op, response, outcome, error }: OpRecord): string {
   if (response === null)
-    return error === undefined ? 'no answer yet' : `${outcome === 'fail' ? 'refused' : 'outcome unknown'}: ${error}`;
+    return error === undefined ? 'no response yet' : `${outcome === 'fail' ? 'rejected' : 'outcome unknown'}: ${error}`;
   const isGone = op.kind === 'keepalive' && response.kind === 'lease' && response.ttl <= 0;
   return `${isGone ? 'the lease is gone' : resultText(response)}, revision ${response.revision}`;
 }

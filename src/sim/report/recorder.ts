@@ -51,7 +51,7 @@ export class Recorder {
       subjects,
       startMs,
       endMs: null,
-      answer: 'no answer yet',
+      answer: 'no response yet',
       outcome: 'unknown',
     };
     this.#calls.push(call);
@@ -82,7 +82,7 @@ export class Recorder {
           if (reply !== null) end('ok', replyText(path, reply), decodeReply(path, reply)?.header?.revision);
           else if (status.sent && INDEFINITE.includes(status.code))
             end('unknown', `outcome unknown: ${status.message}`);
-          else end('fail', `refused: ${status.message}`);
+          else end('fail', `rejected: ${status.message}`);
           done(status, reply);
         });
         return {

@@ -20,8 +20,8 @@ const LOSE_ANSWER: readonly FaultKind[] = ['cut', 'disconnect', 'member-crash'];
 
 const MOMENTS = {
   'before-request': 'before its request leaves',
-  'before-answer': 'before it gets the answer',
-  'after-answer': 'just after it has got the answer',
+  'before-answer': 'before it gets the response',
+  'after-answer': 'just after it has got the response',
 };
 
 /** A fault that has really struck. */

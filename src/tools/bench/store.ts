@@ -65,7 +65,7 @@ export async function ownStore<R extends Run>(
   const clusters = target === null && etcd !== undefined ? 2 : 1;
   const diskBytes = (bavail * bsize) / COPIES / size / clusters / 2;
   checkRoom(Math.min(diskBytes, OWN_QUOTA_BYTES / 4), work, name);
-  const inMemory = type === TMPFS ? ' That is memory, not a disk: name another folder with --dir.' : '';
+  const inMemory = type === TMPFS ? ' That is memory, not a disk: name another directory with --dir.' : '';
   const count = ['one member', 'two members', 'three members'][size - 1] ?? `${size} members`;
   tell(`${name}: starting ${count}, with ${size === 1 ? 'its' : 'their'} data below ${dir}.${inMemory}`);
   const members = new Members(dir, { hasTls });

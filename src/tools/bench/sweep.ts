@@ -90,7 +90,7 @@ export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): 
     const limit = miss && generatorLimit(miss.slices);
     if (limit) note(`at ${whole(miss.rate)} a second, ${limit}`);
     if (steps.some(({ rate, outcome }) => outcome !== 'within the limit' && rate < (bestOf(steps)?.rate ?? 0)))
-      note('a lower rate missed the limit, so the answer is uncertain. Use a longer --duration, or a quieter machine.');
+      note('a lower rate missed the limit, so the result is uncertain. Use a longer --duration, or a quieter machine.');
     const best = bestOf(steps);
     if (best !== undefined && durationMs < STEADY_MS)
       note(

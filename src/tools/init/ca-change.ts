@@ -23,7 +23,7 @@ export function caChangeAfter(folder: Folder, last: CaChange | undefined, round:
   if (last === undefined || round === 1) return { round, recovers: folder.hasLostOperator };
   // Round 1 writes the waiting keys, and the last act of round 2 is to delete them.
   if (CA_NAMES.some((ca) => folder.has(waitingKeyOf(ca)) !== (last.round === 1))) {
-    throw new InitError(`round ${last.round} is not complete in this folder; repeat --replace-ca ${last.round}`);
+    throw new InitError(`round ${last.round} is not complete in this directory; repeat --replace-ca ${last.round}`);
   }
   return { ...last, round };
 }

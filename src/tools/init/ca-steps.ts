@@ -24,7 +24,7 @@ export function caRound({ cluster: { members }, users }: Plan, { round, recovers
     );
   if (round === 2)
     steps.push(
-      'A user that has no folder here needs a new certificate before round 3. Issue it with --user.',
+      'A user that has no directory here needs a new certificate before round 3. Issue it with --user.',
       IMPORT_AGAIN,
     );
   if (round === 3) {

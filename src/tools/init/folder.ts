@@ -45,7 +45,9 @@ export class Folder {
   /** Keeps other runs out of an existing cluster's folder until `close`, unless it only reads. */
   constructor(dir: string, { onlyReads = false } = {}) {
     if (dir === '' || hasControlCharacter(resolve(dir))) {
-      throw new InitError(`${JSON.stringify(dir)} cannot be the folder: its path is empty or has a control character`);
+      throw new InitError(
+        `${JSON.stringify(dir)} cannot be the directory: its path is empty or has a control character`,
+      );
     }
     this.dir = resolve(dir);
     this.isNew = !this.has(CLUSTER_FILE);
@@ -152,12 +154,12 @@ export class Folder {
     const foreign = this.#entries(this.dir).find((entry) => !entry.startsWith(UNFINISHED));
     if (foreign === undefined) return;
     throw new InitError(
-      `${this.dir} is not empty, and has no ${CLUSTER_FILE} of an earlier keel init; name a new or empty folder`,
+      `${this.dir} is not empty, and has no ${CLUSTER_FILE} of an earlier keel init; name a new or empty directory`,
     );
   }
 
   #mustNotBeFile(path: string): void {
-    if (existsSync(path) && !statSync(path).isDirectory()) throw new InitError(`${path} is a file, not a folder`);
+    if (existsSync(path) && !statSync(path).isDirectory()) throw new InitError(`${path} is a file, not a directory`);
   }
 
   #removeLeftovers(dir: string, isLeftover: (entry: string) => boolean): void {

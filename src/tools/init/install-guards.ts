@@ -39,19 +39,19 @@ is_known() {
 check_list() {
   # The list of a removed member no longer matters.
   if is_known members || ! grep -q '^${name}=' /etc/keel/members; then return; fi
-  fail "this machine has a list of members that the folder has never had, so the folder may be an older copy:
+  fail "this machine has a list of members that the directory has never had, so the directory may be an older copy:
 $(entries /etc/keel/members)
-Repeat the missing changes with keel init. If the folder is right, delete /etc/keel/members, and run this script again."
+Repeat the missing changes with keel init. If the directory is right, delete /etc/keel/members, and run this script again."
 }
 check_certificates() {
   # Certificates that the operator has put into the directory since keel init ran are the operator's choice.
   [ "$(digest peer.crt)" = ${digestOf(folder.read(`${memberFolder(name)}/peer.crt`) ?? '')} ] || return 0
   if cmp -s peer.crt /etc/keel/peer.crt; then return; fi
-  [ "$(date +%s)" -lt ${(expiry?.at ?? 0) / 1000} ] || fail 'the certificates in this folder have expired; run keel init with --renew'
+  [ "$(date +%s)" -lt ${(expiry?.at ?? 0) / 1000} ] || fail 'the certificates in this directory have expired; run keel init with --renew'
   # A full installation may skip rounds, for a machine that was away while the CAs were replaced.
   if [ $# = 0 ] && is_known peer-ca.crt; then return; fi
   grep -qF '${lineOfIssuer}' /etc/keel/peer-ca.crt ||
-    fail 'this machine does not trust the CA of these certificates: the folder is an older copy, or round 1 of --replace-ca was skipped. See "Changing the CAs" in docs/store/deployment.md'
+    fail 'this machine does not trust the CA of these certificates: the directory is an older copy, or round 1 of --replace-ca was skipped. See "Changing the CAs" in docs/store/deployment.md'
 }
 `;
 }

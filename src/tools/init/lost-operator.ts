@@ -65,6 +65,6 @@ function clusterOfMembers(folder: Folder): Cluster {
 
 function agreed(subject: string, values: readonly (string | undefined)[]): string | undefined {
   const [value, other] = new Set(values.filter((one) => one !== undefined));
-  if (other !== undefined) throw new Error(`the members' folders disagree on ${subject}`);
+  if (other !== undefined) throw new Error(`the members' directories disagree on ${subject}`);
   return value;
 }

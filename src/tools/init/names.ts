@@ -65,7 +65,7 @@ function flawOfAddress(address: string): string | null {
 }
 
 export function checkUserName(name: string): void {
-  if (name === 'root') throw new InitError("root has a certificate already, in the operator's folder");
+  if (name === 'root') throw new InitError("root has a certificate already, in the operator's directory");
   if (USER_NAME.test(name)) return;
   throw new InitError(
     `${JSON.stringify(name)} cannot be a user's name: use up to 64 letters, digits, ".", "_", "@" and "-", and begin with a letter or digit`,

@@ -12,7 +12,7 @@ export const WAIT_FOR_ALL = 'until keelctl endpoint health; do sleep 1; done';
 export const IMPORT_AGAIN = `If you use the web UI, import ${OPERATOR}/browser.p12 again. Its password is "${BROWSER_PASSWORD}".`;
 
 export function handOver(users: readonly string[]): string[] {
-  return users.length === 0 ? [] : [`Give the users their folders again: ${users.map(userFolder).join(', ')}.`];
+  return users.length === 0 ? [] : [`Give the users their directories again: ${users.map(userFolder).join(', ')}.`];
 }
 
 /** Returns empty text if there are no commands. */

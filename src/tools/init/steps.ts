@@ -15,13 +15,13 @@ import { backupPathOf } from './names.js';
 import type { Options, Plan } from './plan.js';
 import { handOver, IMPORT_AGAIN, install, step, WAIT_FOR_ALL } from './step.js';
 
-const REBUILT = `Folders of members were missing, and have been written anew, without your edits. If ${OPERATOR}/ is a copy, it may lack later changes.
+const REBUILT = `Directories of members were missing, and have been written anew, without your edits. If ${OPERATOR}/ is a copy, it may lack later changes.
 So first compare its members with "keelctl member list", and repeat those changes with keel init.`;
 
 const OTHER_KEY = `Members encrypt to another key than that of ${BACKUP_KEY_FILE}. If theirs is the right one, put it into that file, and run keel init again.`;
 
-const UPGRADE = `Keel 0.5.0 wrote this folder. Its members now follow a list, so that a machine that is installed again rejoins the cluster.
-First install this version of Keel on every machine, and check that "keelctl member list" shows no member that the folder lacks.
+const UPGRADE = `Keel 0.5.0 wrote this directory. Its members now follow a list, so that a machine that is installed again rejoins the cluster.
+First install this version of Keel on every machine, and check that "keelctl member list" shows no member that the directory lacks.
 Each member restarts once, when install.sh gives it the list.`;
 
 /** The commands follow from the arguments, and not from what has changed. So repeating an interrupted run prints them again. */
@@ -39,7 +39,7 @@ export function steps(folder: Folder, options: Options, plan: Plan): string {
   const installsAll = others.length === 0;
   const paragraphs = [
     step(
-      `Run all commands in one shell. The folder ${OPERATOR}/ has the secrets: keep a copy, and give it to nobody.`,
+      `Run all commands in one shell. The directory ${OPERATOR}/ has the secrets: keep a copy, and give it to nobody.`,
       [`cd ${shellWord(folder.dir)}`, `. ${OPERATOR}/keelctl.env`],
     ),
     ...(plan.rebuilds ? [REBUILT] : []),
@@ -61,7 +61,7 @@ export function steps(folder: Folder, options: Options, plan: Plan): string {
     ...(installsAll || changesMembers ? sizeWarning(cluster) : []),
     ...expiry(folder, cluster),
     ...nextRound(cluster),
-    step(`Check that the cluster agrees with this folder. Then update your copy of ${OPERATOR}/.`, [
+    step(`Check that the cluster agrees with this directory. Then update your copy of ${OPERATOR}/.`, [
       'keel init . --check',
     ]),
   ];
@@ -177,14 +177,14 @@ function user(cluster: Cluster, name: string): string[] {
       `keelctl role grant-permission ${name} readwrite ${name}/ --prefix`,
       `keelctl user grant-role ${name} ${name}`,
     ]),
-    `Give ${name} the folder ${userFolder(name)}, and the endpoints ${endpoints(cluster)}`,
+    `Give ${name} the directory ${userFolder(name)}, and the endpoints ${endpoints(cluster)}`,
   ];
 }
 
 function backupNeeds({ backup }: Cluster): string[] {
   if (backup === undefined) return [];
   const path = backupPathOf(backup.url);
-  if (path === null) return ["First put the credentials for S3 into each new s3.env in the members' folders."];
+  if (path === null) return ["First put the credentials for S3 into each new s3.env in the members' directories."];
   return [`First mount the same shared directory at ${path} on every machine.`];
 }
 

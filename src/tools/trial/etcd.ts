@@ -42,7 +42,7 @@ export class Etcd {
     const statuses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (statuses.length === 0) throw (results[0] as PromiseRejectedResult).reason;
     const current = statuses.filter(({ header }) => header.revision >= revision);
-    if (current.length === 0) throw new Error(`no endpoint that answers has reached revision ${revision}`);
+    if (current.length === 0) throw new Error(`no endpoint that responds has reached revision ${revision}`);
     return referenceAmong(current);
   }
 

@@ -22,7 +22,7 @@ export function delayLimitsOf(commandTimeoutMs: number): { hashMs: number; readM
 }
 
 function stallText(endpoint: string): string {
-  return `${endpoint} has stopped answering during its snapshot, for which a defragmentation may be waiting`;
+  return `${endpoint} has stopped responding during its snapshot, for which a defragmentation may be waiting`;
 }
 
 /** Watches etcd's quota and latency, and says when the trial has to leave. It cannot tell whether the trial is the cause. */

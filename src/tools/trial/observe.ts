@@ -43,7 +43,7 @@ export async function catchUp(parts: ObserveParts, { raftIndex, dbSize, dbSizeIn
     const ending = abortOf(parts) ?? endingOf(parts);
     if (ending !== null) throw new TrialError(`the learner has not caught up. ${ending}`);
     if (!parts.guard.seesQuota) {
-      throw new TrialError("no endpoint answers, so the trial cannot watch etcd's quota while the learner catches up");
+      throw new TrialError("no endpoint responds, so the trial cannot watch etcd's quota while the learner catches up");
     }
     const { appliedIndex } = running.member.metrics();
     const copiedBytes = directory.databaseBytes();

@@ -92,7 +92,7 @@ export async function checkPeers({ probe, advertisePeerUrls }: PeerPort, { clust
   // Behind a NAT this machine may not reach its own URL, so only an error of the certificate counts.
   const error = await probe.clusterIdAt(advertisePeerUrls).then(() => '', messageOf);
   if (error.includes('x509:')) {
-    throw new TrialError(`the members would refuse --peer-cert-file at ${advertisePeerUrls}: ${error}`);
+    throw new TrialError(`the members would reject --peer-cert-file at ${advertisePeerUrls}: ${error}`);
   }
 }
 
@@ -102,7 +102,7 @@ function adviceFor(error: string, peerUrls: readonly string[]): string {
   // etcd looks up the names of a certificate that lacks the dialer's address, and is silent while its name server is.
   if (/no answer|timeout/i.test(error))
     return "; check the firewall, and that --peer-cert-file names this machine's address";
-  return "; the member's log says why it refuses --peer-cert-file, which must be from the cluster's peer CA and name this machine's address";
+  return "; the member's log says why it rejects --peer-cert-file, which must be from the cluster's peer CA and name this machine's address";
 }
 
 /**

@@ -101,7 +101,7 @@ function differencesOf(facts: Facts, { disputes }: Findings): string[] {
   const lenient = versionsOf(facts).find((version) => !agrees(UNCHECKED_CALLS, version));
   if (facts.hasAuth && lenient !== undefined) {
     differences.push(
-      ...UNCHECKED_CALLS.calls.map((call) => `Unlike etcd ${lenient}, Keel and newer etcd refuse ${call}.`),
+      ...UNCHECKED_CALLS.calls.map((call) => `Unlike etcd ${lenient}, Keel and newer etcd reject ${call}.`),
     );
   }
   if (versionsOf(facts).some((version) => compareVersions(version, '3.6') < 0)) {
@@ -115,7 +115,7 @@ function differencesOf(facts: Facts, { disputes }: Findings): string[] {
     );
   }
   if (facts.hasV2Api) differences.push('This etcd serves the v2 API. Keel does not, and keys of that API do not move.');
-  if (facts.hasAuth) differences.push('After ten wrong passwords, Keel refuses further logins for a while.');
+  if (facts.hasAuth) differences.push('After ten wrong passwords, Keel rejects further logins for a while.');
   differences.push('Keel lacks some metrics of etcd, so check your alerts against docs/reference/metrics.md.');
   return differences;
 }

@@ -109,7 +109,7 @@ export class Plan {
     throw new Fail(
       Exit.ERROR,
       `the unfinished undo was begun at ${planned.join()}, which may be another cluster with the same ID; ` +
-        `if it is this cluster, add ${planned[0]} to --endpoints, and otherwise set XDG_STATE_HOME to another folder`,
+        `if it is this cluster, add ${planned[0]} to --endpoints, and otherwise set XDG_STATE_HOME to another directory`,
     );
   }
 
@@ -246,7 +246,9 @@ function abortedPlan({ aborted }: PlanFolders, name: string): string {
 function noPlanIn(dir: string): Fail {
   const others = readdirSync(dir)
     .filter((name) => name.startsWith('undo-'))
-    .map((name) => `\n${join(dir, name)} is for another cluster ID. If that cluster was restored, delete the folder.`);
+    .map(
+      (name) => `\n${join(dir, name)} is for another cluster ID. If that cluster was restored, delete the directory.`,
+    );
   return new Fail(Exit.ERROR, `${dir} has no unfinished undo of this cluster${others.join('')}`);
 }
 

@@ -55,7 +55,7 @@ export async function write<T>(path: string, request: object): Promise<T> {
     if (err instanceof ApiError && err.code === 0) {
       throw new ApiError(
         0,
-        'No member answered. The change may have been made all the same: look before you repeat it.',
+        'No member responded. The change may have been made all the same: look before you repeat it.',
       );
     }
     throw err;
@@ -70,7 +70,7 @@ export function currentMember(): string {
 export async function callMember<T>(origin: string, path: string, request: object, ms = TIMEOUT_MS): Promise<T> {
   const response = await send(origin, path, request, AbortSignal.timeout(ms));
   return (await response.json().catch(() => {
-    throw new ApiError(0, 'The answer was cut off.');
+    throw new ApiError(0, 'The response was cut off.');
   })) as T;
 }
 
@@ -96,7 +96,7 @@ async function send(origin: string, path: string, request: object, signal: Abort
   const init = { method: 'POST', headers, body: JSON.stringify(request), signal, cache: 'no-store' } as const;
   const response = await fetch(`${origin}/v3/${path}`, init).catch(() => {
     leave(origin);
-    throw new ApiError(0, 'No member answers.');
+    throw new ApiError(0, 'No member responds.');
   });
   if (!response.ok) throw await refusal(response);
   return response;

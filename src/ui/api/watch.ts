@@ -22,7 +22,7 @@ export interface WatchListener {
 const RETRY_MS = 1000;
 /** Time in which a quorum must confirm a read. */
 const QUORUM_MS = 3000;
-const NO_QUORUM = 'No quorum answers.';
+const NO_QUORUM = 'No quorum responds.';
 /** Revisions before its start that a watch looks back. Each may have changed more than a hundred keys. */
 export const BACK = 100;
 /** Revisions that are caught up with after an interruption. */
@@ -85,7 +85,7 @@ export class Watch {
       if (answer.canceled) {
         // Compaction took the beginning.
         this.#next = Math.max(this.#next, Number(answer.compact_revision ?? 0));
-        return answer.cancel_reason ?? 'The watch was refused.';
+        return answer.cancel_reason ?? 'The watch was rejected.';
       }
       this.#take(answer.events ?? []);
     }

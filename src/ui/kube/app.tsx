@@ -63,7 +63,7 @@ function Headline(): JSX.Element {
   const all = isWhole.value ? rows.value : null;
   const bad = all?.filter((row) => isInTrouble(row, columns.value)).length ?? 0;
   const trouble = isStoreAway.value
-    ? 'The store has no quorum or does not answer: this is the last known state'
+    ? 'The store has no quorum or does not respond: this is the last known state'
     : error.value;
   const [tone, text] = needsToken.value
     ? ['none', 'Not logged in']

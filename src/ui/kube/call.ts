@@ -39,7 +39,7 @@ export async function call(path: string, asked: Asked = {}): Promise<Response> {
   if (body !== undefined) init.body = body;
   if (signal !== undefined) init.signal = signal;
   const response = await fetch(path, init).catch(() => {
-    throw new KubeError(0, 'The server does not answer.');
+    throw new KubeError(0, 'The server does not respond.');
   });
   if (response.ok) return response;
   const text = await response.text();

@@ -49,7 +49,7 @@ export class DeletionSearch {
         this.compactRevision.value = this.#next;
         return;
       }
-      if (answer.canceled) throw new Error(answer.cancel_reason ?? 'The watch was refused.');
+      if (answer.canceled) throw new Error(answer.cancel_reason ?? 'The watch was rejected.');
       this.error.value = '';
       this.#take(answer.events ?? []);
     }

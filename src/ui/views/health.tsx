@@ -41,9 +41,9 @@ function judge(all: readonly MemberRow[], leader: string | null, error: string):
   if (all.length === 0) return error === '' ? ['none', 'Connecting'] : ['bad', error];
   const withRole = (...roles: Role[]) => all.filter((member) => roles.includes(roleOf(member)));
   const silent = withRole('silent', 'unstarted');
-  if (silent.length === all.length) return ['bad', 'No member answers'];
+  if (silent.length === all.length) return ['bad', 'No member responds'];
   const name = all.find(({ id }) => id === leader)?.name;
-  const quiet = silent.length === 0 ? '' : `${silent.map((member) => member.name).join(', ')} not answering`;
+  const quiet = silent.length === 0 ? '' : `${silent.map((member) => member.name).join(', ')} not responding`;
   if (name === undefined) return ['bad', quiet === '' ? 'No leader' : `No leader, ${quiet}`];
   const alarms = all.flatMap((member) => (member.status?.alarms ?? []).map((alarm) => `${alarm} at ${member.name}`));
   const trouble = [

@@ -6,7 +6,7 @@ export const ROLE_NAMES: Readonly<Record<Role, string>> = {
   learner: 'Learner',
   stale: 'Stale leader',
   leaderless: 'Knows no leader',
-  silent: 'Does not answer',
+  silent: 'Does not respond',
   unstarted: 'Not started yet',
   blocked: 'New: reload to see it',
 };

@@ -20,7 +20,7 @@ describe('keelutl migrate', () => {
     [['--data-dir', dataDir, '--target-version', '3.5'], 4, 'use "keelutl snapshot save" and restore the file there'],
     [['--data-dir', dataDir, '--target-version', '3.6'], 4, 'keelctl downgrade enable'],
     [['--data-dir', dataDir, '--target-version', '3.8'], 1, 'version "3.8.0" is not supported'],
-    [['--data-dir', members.path('none'), '--target-version', '3.7'], 1, 'is not the data folder of a keel member'],
+    [['--data-dir', members.path('none'), '--target-version', '3.7'], 1, 'is not the data directory of a keel member'],
     [['--data-dir', dataDir, '--target-version', '3.7'], 0, 'storage version up-to-date'],
   ])('%j', async (args, status, text) => {
     const { code, out, err } = await runKeelutl(['migrate', ...args]);

@@ -259,9 +259,9 @@ describe('keelutl snapshot restore', () => {
 describe('keelutl hashkv and defrag', () => {
   it("refuse a folder that is not a member's, and leave it unchanged", async () => {
     mkdirSync(at('x'));
-    expect((await runKeelutl(['hashkv', at('x')])).err).toContain('is not the data folder of a keel member');
+    expect((await runKeelutl(['hashkv', at('x')])).err).toContain('is not the data directory of a keel member');
     expect((await runKeelutl(['defrag', '--data-dir', at('x')])).err).toBe(
-      `Error: Failed to defragment etcd data[${at('x')}] (${at('x')} is not the data folder of a keel member)\n`,
+      `Error: Failed to defragment etcd data[${at('x')}] (${at('x')} is not the data directory of a keel member)\n`,
     );
     expect(readdirSync(at('x'))).toEqual([]);
     mkdirSync(at('e/member/snap'), { recursive: true });

@@ -123,7 +123,7 @@ test.each<[string, (line: Line) => void]>([
     const began = world.now;
     expect(await errorOf(asksForLock(client, { waitMs: 500 }))).toMatchObject({
       code: 'ERR_DEADLINE_EXCEEDED',
-      message: 'the wait for the lock "a" timed out after 500 ms, before the store had answered',
+      message: 'the wait for the lock "a" timed out after 500 ms, before the store had responded',
       grpcCode: GrpcCode.DEADLINE_EXCEEDED,
     });
     expect(Math.floor((world.now - began) / 100)).toBe(5);

@@ -97,7 +97,7 @@ test('a limit holds at all members without the log, and a member that is down or
   expect(await ctl(first, 'limit', 'set', 'user:ann=5')).toMatchObject({
     code: 1,
     err: expect.stringMatching(
-      /^Warning: user ann does not exist.*\nError: m2 has not confirmed the change: it does not answer\n$/,
+      /^Warning: user ann does not exist.*\nError: m2 has not confirmed the change: it does not respond\n$/,
     ),
   });
   await startOne(2);

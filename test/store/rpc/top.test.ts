@@ -87,7 +87,7 @@ test('top adds up all members, and names a member that it cannot count', async (
   await last.keel.stop();
   await expect
     .poll(async () => (await top(first)).out)
-    .toMatch(/^Last \d+ s of m0, m1\n.*\nm2 is not counted: it does not answer\n/);
+    .toMatch(/^Last \d+ s of m0, m1\n.*\nm2 is not counted: it does not respond\n/);
   const { out } = await top(first, '--sort=keys', '--limit=1');
   expect(out).toMatch(
     /\nLOAD +CALLS +IN +OUT +KEYS READ +ERRORS +WATCHES +BACKLOG +CALL\n +\d+% +\d+ +\d+ B +\d+ B +3 +\d+ +0 +0 +KV.Range\n\n/,

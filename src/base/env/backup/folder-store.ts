@@ -120,7 +120,7 @@ export class FolderStore implements ObjectStore {
   }
 
   #timedOut(): Error {
-    return Object.assign(new Error(`${this.#root} has not answered for ${this.#limitMs / 1000} s`), {
+    return Object.assign(new Error(`${this.#root} has not responded for ${this.#limitMs / 1000} s`), {
       code: 'ETIMEDOUT',
     });
   }

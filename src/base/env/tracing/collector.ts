@@ -131,7 +131,7 @@ export class Collector {
     const asked = request({ method: 'CONNECT', path: authority, headers, createConnection: () => socket });
     asked.on('error', () => {}).end();
     const [{ statusCode }, , head] = await once(asked, 'connect', { signal });
-    if (statusCode !== 200) throw new Error(`the proxy in HTTPS_PROXY has answered with status ${statusCode}`);
+    if (statusCode !== 200) throw new Error(`the proxy in HTTPS_PROXY has responded with status ${statusCode}`);
     socket.unshift(head);
     return socket;
   }

@@ -49,7 +49,7 @@ export class Coverage {
     return [
       `${this.seeds} seeds, ${hours(this.virtualMs)} simulated, ${this.events} events, ${this.faults} faults`,
       `${this.acknowledged} of ${this.operations} operations acknowledged, ${this.revisions} revisions, ${this.watchEvents} watch events`,
-      `${this.leaderChanges} leaders elected, ${this.snapshots} snapshots installed, ${this.refused} entries refused by auth`,
+      `${this.leaderChanges} leaders elected, ${this.snapshots} snapshots installed, ${this.refused} entries rejected by auth`,
       `progress while faults last: ${[...this.#verdicts].map(([verdict, n]) => `${n} ${verdict}`).join(', ')}`,
       `seeds with a second world: ${this.secondWorlds}`,
       'faults by kind',

@@ -6,7 +6,7 @@ const PHRASES: Readonly<Record<FaultKind, string>> = {
   crash: 'a crash takes WHO down FOR',
   'crash-all': 'a crash takes all members down FOR',
   'crash-busy': 'WHO crashes in its next start or snapshot, and is down FOR',
-  'crash-acked': 'WHO crashes after its next answer, and is down FOR',
+  'crash-acked': 'WHO crashes after its next response, and is down FOR',
   pause: 'a pause stops WHO FOR',
   isolate: 'WHO is cut off FOR',
   split: 'the cluster is split FOR',

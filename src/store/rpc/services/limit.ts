@@ -32,7 +32,7 @@ function encodeMembers(member: MemberApi, responses: MemberTraffic[], unknownUse
       return { ...(report === null ? TopMember.make({ error }) : TopMember.decode(report)), id, name };
     } catch (err) {
       if (!(err instanceof WireError)) throw err;
-      return TopMember.make({ id, name, error: `its answer cannot be read: ${err.message}` });
+      return TopMember.make({ id, name, error: `its response cannot be read: ${err.message}` });
     }
   });
   return LimitResponse.encode({ header: headerOf(member, member.revision), members, unknownUsers });

@@ -28,7 +28,7 @@ function top(member: MemberApi, request: TopRequest, call: UnaryCall): void {
         return { id, name, error, limits: decoded.members[0]?.limits ?? [] };
       } catch (err) {
         if (!(err instanceof WireError)) throw err;
-        return { id, name, error: `its answer cannot be read: ${err.message}`, limits: [] };
+        return { id, name, error: `its response cannot be read: ${err.message}`, limits: [] };
       }
     });
     const sum = addReports(reports, { ...request, limit: request.limit || LIMIT_DEFAULT });

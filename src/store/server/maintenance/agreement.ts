@@ -175,7 +175,7 @@ export class Agreement {
       if (membership.isRemoved(id) || (isHere && isThere)) continue;
       if (!isThere && ++judged.misses < MISSES_MAX) open.push(judged);
       else if (isHere !== isThere) {
-        const here = `${isAccepted ? 'accepted' : 'refused'} with --max-learners=${config.maxLearners}`;
+        const here = `${isAccepted ? 'accepted' : 'rejected'} with --max-learners=${config.maxLearners}`;
         const reason = `entry ${index} adds learner ${hex(id)}, which this member has ${here}, unlike member ${hex(peer)}`;
         return env.fatal(this.#differs(reason, 'add it again with the --max-learners of the others'));
       }
@@ -185,7 +185,7 @@ export class Agreement {
 
   #differs(reason: string, then: string): Error {
     const { env, config } = this.#parts;
-    const text = `${reason}. This member would serve other data: remove it (keelctl member remove), empty its data folder, and ${then}`;
+    const text = `${reason}. This member would serve other data: remove it (keelctl member remove), empty its data directory, and ${then}`;
     noteDiffering(env.disk, config.dataDir, text);
     return new Error(text);
   }

@@ -66,7 +66,7 @@ export class ClusterTraffic implements TrafficApi {
   }
 
   #whyNot(id: bigint, kind: keyof typeof SINCE, code: string | undefined): string {
-    if (code !== 'ERR_UNKNOWN_REQUEST' || this.#hub.activeSince(id) < 0) return 'it does not answer';
+    if (code !== 'ERR_UNKNOWN_REQUEST' || this.#hub.activeSince(id) < 0) return 'it does not respond';
     if (this.#hub.runsEtcd(id)) return 'it runs etcd';
     return this.#hub.isEtcd(id) ? 'it is reached through an HTTP proxy' : `it runs a Keel before ${SINCE[kind]}`;
   }

@@ -198,7 +198,7 @@ function reasonNotRestored(discovery: DiscoveryState, flags: Flags): string {
   }
   const { ids } = foundingOf(flags);
   const founder = flags.initialCluster[ids.findIndex((id) => ids.every((other) => other >= id))];
-  return `member ${founder?.name} restores the backup when all members answer and none has data; its log has the progress or the error`;
+  return `member ${founder?.name} restores the backup when all members respond and none has data; its log has the progress or the error`;
 }
 
 const FOUNDED_EMPTY =

@@ -67,14 +67,14 @@ export function logOfAnother(found: Metadata, own: Metadata, flags: Flags): stri
 }
 
 export function logInStore(flags: Flags): string {
-  return `--wal-dir=${logFolder(flags)} is within the store; give the log a folder of its own`;
+  return `--wal-dir=${logFolder(flags)} is within the store; give the log a directory of its own`;
 }
 
 export function logWithoutData(logOwner: Metadata | null, flags: Flags): string {
   const log = logOwner === null ? 'a log' : `the log of ${nameOf(logOwner)}`;
   return (
     `${logFolder(flags)} holds ${log}, but ${flags.dataDir} has no data; ` +
-    'correct --data-dir or --wal-dir, or for a new member give two empty folders'
+    'correct --data-dir or --wal-dir, or for a new member give two empty directories'
   );
 }
 
@@ -127,7 +127,7 @@ export function nothingToForce({ dataDir }: Flags): string {
 
 export function noSurvivor({ dataDir }: Flags): string {
   return (
-    `--force-new-cluster has nothing to force: ${dataDir} is empty, and no member with data answers; ` +
+    `--force-new-cluster has nothing to force: ${dataDir} is empty, and no member with data responds; ` +
     'start the surviving member, and put its data back if you have set it aside ("The quorum is lost" in the runbook). ' +
     'For a restore or a new, empty cluster, remove the flag'
   );
@@ -201,7 +201,7 @@ export const DAMAGED_AGAIN =
 
 export const VOTE_IS_LOST =
   'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster ' +
-  '(keelctl member remove), and only when that is done empty its data folder and add it again';
+  '(keelctl member remove), and only when that is done empty its data directory and add it again';
 
 export function damagedBeforeFirstEntry({ dataDir, walDir }: Flags): string {
   const folders = walDir ? `${dataDir} and ${walDir}` : dataDir;
@@ -212,10 +212,10 @@ export function damagedBeforeFirstEntry({ dataDir, walDir }: Flags): string {
 const RESCUE: Readonly<Record<DamagedPart, string>> = {
   log:
     'save what its store holds (keelutl snapshot save --data-dir) ' +
-    'and restore that into a new folder (keelutl snapshot restore), and keep this one',
+    'and restore that into a new directory (keelutl snapshot restore), and keep this one',
   store:
     'save what is intact (keelutl snapshot save --data-dir --skip-damaged) and restore that, ' +
-    'or restore its last backup into a new folder (keelutl snapshot restore), and keep this one',
+    'or restore its last backup into a new directory (keelutl snapshot restore), and keep this one',
 };
 
 export function noPeersNamed(part: DamagedPart): string {

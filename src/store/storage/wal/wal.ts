@@ -51,7 +51,7 @@ export class Wal {
     if (left !== null && left.counter > CREATION_COUNTER) {
       throw new WalError(
         'ERR_WAL_EXISTS',
-        `the folder is gone or empty, but ${markFile} says that a log was written`,
+        `the directory is gone or empty, but ${markFile} says that a log was written`,
         dir,
       );
     }

@@ -96,7 +96,7 @@ export class ApiServer {
       this.#open.set(call, (err) => {
         const answer = reader.take();
         if (err === null && answer !== null) resolve(answer);
-        else reject(this.#errorOf(`has refused ${what}`, err));
+        else reject(this.#errorOf(`has rejected ${what}`, err));
       });
       this.#connection.call(path, grpcMessage(request), call);
     });

@@ -51,7 +51,7 @@ export class Tasks {
 
   /** Like `reach`, but silence is a failure. @param what the calls whose answers are awaited */
   async until(condition: () => boolean, what: string): Promise<void> {
-    if (!(await this.reach(condition))) throw new Error(`${what} got no answer for ${SILENCE_MS / 1000} s`);
+    if (!(await this.reach(condition))) throw new Error(`${what} got no response for ${SILENCE_MS / 1000} s`);
   }
 
   /** Stops the tasks and waits for their calls. A write that is still on its way would outlive the removal of the prefix. */

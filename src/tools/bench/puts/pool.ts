@@ -50,7 +50,7 @@ export class ConnectionPool {
     this.#endpoints = members === undefined ? target.endpoints : [members.leader.clientUrl];
     const { length } = this.#endpoints;
     this.#size = connections ?? length * Math.ceil(clients / CLIENTS_PER_CONNECTION / length);
-    for (const endpoint of this.#endpoints) this.unreached.set(endpoint, 'no answer');
+    for (const endpoint of this.#endpoints) this.unreached.set(endpoint, 'no response');
     this.#maintain();
   }
 
@@ -106,7 +106,7 @@ export class ConnectionPool {
     for (const link of this.#open) {
       const isWaiting = link.state === 'connecting' || link.connection.inFlight > 0;
       const isOver = isWaiting ? performance.now() - link.silentSince > SILENCE_MS : link.state === 'draining';
-      if (isOver) this.#drop(link, `no answer for ${SILENCE_MS / 1000} s`);
+      if (isOver) this.#drop(link, `no response for ${SILENCE_MS / 1000} s`);
     }
     const dialed = new Set<string>();
     for (let i = 0; i < this.#size; i++) {

@@ -148,7 +148,7 @@ export class PutsRun implements Run {
       const { missing, surplus, example } = await this.#generator.versions.check(this.#generator.sent);
       if (missing > 0) fail(`the store has lost ${whole(missing)} of the acknowledged puts`);
       if (surplus > 0)
-        fail(`the versions are too high by ${whole(surplus)}: a refused, repeated or foreign put was applied`);
+        fail(`the versions are too high by ${whole(surplus)}: a rejected, repeated or foreign put was applied`);
       if (example !== undefined) fail(example);
       return missing;
     } catch (err) {

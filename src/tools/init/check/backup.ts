@@ -18,7 +18,7 @@ export async function checkBackup(folder: Folder, { backup }: Cluster, observed:
   const wanted = backup && { ...backup, encryptTo: (await publicKey(folder)) ?? backup.encryptTo };
   const problems = observed.members.flatMap((member) => settingsOf(member, wanted));
   if (backup === undefined)
-    return orOk(problems, 'Neither the folder nor the cluster has a backup. To add one, use --backup-url.');
+    return orOk(problems, 'Neither the directory nor the cluster has a backup. To add one, use --backup-url.');
   // Use only the current key, since the operator may delete the former ones.
   const newest = await readNewest(backup.url, secretKeys(folder).slice(0, 1), observed).catch((err: Error) =>
     unknown(`The backup cannot be read from here: ${err.message}`),
@@ -47,13 +47,13 @@ function settingsOf(member: Observation, backup: Backup | undefined): Finding[] 
   if (metrics instanceof Error) return [unknown(`The backup settings of ${name} were not seen.`)];
   const backsUp = samplesOf(member, 'keel_backup_revision').length > 0;
   if (backup === undefined)
-    return backsUp ? [failed(`${name} has a backup that the folder lacks. Name it with --backup-url.`)] : [];
+    return backsUp ? [failed(`${name} has a backup that the directory lacks. Name it with --backup-url.`)] : [];
   if (!backsUp) return [failed(`${name} runs without backup-url. Add it to its keel.yaml, and restart it.`)];
   const [info] = samplesOf(member, INFO);
   if (info === undefined) return [unknown(`${name} does not report its backup's URL and key. That needs Keel 0.7.0.`)];
   const { url = '', key_suffixes: suffixes = '' } = info.labels;
   if (url.replace(/\/+$/, '') !== backup.url.replace(/\/+$/, ''))
-    return [failed(`${name} backs up to ${url}, and the folder has ${backup.url}.`)];
+    return [failed(`${name} backs up to ${url}, and the directory has ${backup.url}.`)];
   if (suffixes.split(',').some((suffix) => suffix !== '' && backup.encryptTo.endsWith(suffix))) return [];
   return [
     failed(

@@ -18,7 +18,7 @@ export function checkMembers(folder: Folder, cluster: Cluster, observed: readonl
   const problems = [...[...differences].map(failed), ...observed.flatMap(problemsOf)];
   return orOk(
     problems,
-    `The cluster has the folder's members, and each of them votes and serves: ${namesOf(cluster.members)}.`,
+    `The cluster has the directory's members, and each of them votes and serves: ${namesOf(cluster.members)}.`,
   );
 }
 
@@ -30,7 +30,7 @@ function problemsOf(member: Observation): Finding[] {
   }
   const problems = state.status.errors.map((error) => failed(`${name} reports an error: ${error}`));
   const answering = state.members.find(({ id }) => id === state.status.header.memberId);
-  if (answering?.name !== name) problems.push(failed(`Another member answers at the address of ${name}.`));
+  if (answering?.name !== name) problems.push(failed(`Another member responds at the address of ${name}.`));
   const reason = listMismatchOf(member);
   if (reason !== undefined)
     problems.push(failed(`The members differ from the list that ${name} has (${reason}). See docs/store/members.md.`));
@@ -41,17 +41,17 @@ function differencesFrom(folder: Folder, cluster: Cluster, { members }: MemberSt
   const strangers = members.filter(({ name }) => named(cluster.members, name) === undefined);
   const differences = strangers.map(
     ({ name, peerUrls }) =>
-      `The cluster has the member ${name}=${peerUrls}, which the folder lacks. If the folder is an older copy, add that member with keel init.`,
+      `The cluster has the member ${name}=${peerUrls}, which the directory lacks. If the directory is an older copy, add that member with keel init.`,
   );
   for (const member of cluster.members) {
     const { name } = member;
     const actual = members.find((other) => other.name === name);
     const urls = peerUrlsIn(folder.configOf(name), member);
     if (actual === undefined)
-      differences.push(`The cluster lacks the folder's member ${name}. Install it, or remove it with --remove.`);
+      differences.push(`The cluster lacks the directory's member ${name}. Install it, or remove it with --remove.`);
     else if (actual.isLearner) differences.push(`${name} is still a learner.`);
     else if (String(actual.peerUrls.toSorted()) !== String(urls.toSorted())) {
-      differences.push(`${name} has the peer URL ${actual.peerUrls} in the cluster, and ${urls} in the folder.`);
+      differences.push(`${name} has the peer URL ${actual.peerUrls} in the cluster, and ${urls} in the directory.`);
     }
   }
   return differences;

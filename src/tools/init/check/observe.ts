@@ -157,6 +157,6 @@ async function metricsAt(url: string, folder: Folder): Promise<MetricsPage> {
   const response = await requestMember(new URL('/metrics', url), { timeoutMs: TIMEOUT_MS, tls: rootTls(folder) });
   const serial = (response.socket as TLSSocket).getPeerCertificate().serialNumber;
   const page = await text(response);
-  if (response.statusCode !== 200) throw new Error(`/metrics answers with status ${response.statusCode}`);
+  if (response.statusCode !== 200) throw new Error(`/metrics responds with status ${response.statusCode}`);
   return { text: page, serial };
 }

@@ -25,7 +25,10 @@ export function stateFolder({ env }: Io): string {
       failures.push(`${dir}: ${causeOf(err)}`);
     }
   }
-  throw new Fail(Exit.ERROR, `cannot write to ${failures.join(', nor to ')}; set XDG_STATE_HOME to a writable folder`);
+  throw new Fail(
+    Exit.ERROR,
+    `cannot write to ${failures.join(', nor to ')}; set XDG_STATE_HOME to a writable directory`,
+  );
 }
 
 /** Gives `work` a folder that is removed however the command ends. After a kill, the next command removes it. */

@@ -349,7 +349,7 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     const store = open('busy', { onWait: (reason) => waits.push(reason) });
     await store.put('a', Buffer.from('x'));
     line.faults = Array(4).fill('slow down');
-    expect([String(await store.read('a', 0, 1)), waits]).toEqual(['x', ['S3 answers 503 SlowDown']]);
+    expect([String(await store.read('a', 0, 1)), waits]).toEqual(['x', ['S3 responds with 503 SlowDown']]);
   });
 
   test.each([

@@ -243,7 +243,7 @@ describe('a mistake', () => {
     fs.writeFileSync(join(parent, 'notes'), 'mine');
     await expect(init([parent, ...THREE])).rejects.toThrow('is not empty');
     await expect(init([join(parent, 'notes'), ...THREE])).rejects.toThrow('is a file');
-    await expect(init(THREE)).rejects.toThrow('the folder comes first');
+    await expect(init(THREE)).rejects.toThrow('the directory comes first');
     expect(fs.readdirSync(parent)).toEqual(['notes']);
   });
 

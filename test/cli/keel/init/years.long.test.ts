@@ -131,7 +131,7 @@ const EVENTS: Record<string, (pause: number) => Promise<void>> = {
     const added = Math.max(...members) + 1;
     const [removed] = members.splice(pause % members.length, 1, added);
     await change(['--remove', `m${removed}`, machine(added)], pause);
-    await tryOlderCopy(/failed members: .* which the folder lacks/);
+    await tryOlderCopy(/failed members: .* which the directory lacks/);
   },
   async user() {
     users.push(`user${written}`);

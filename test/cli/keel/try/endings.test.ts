@@ -97,7 +97,7 @@ describe('keel try', { ...needs('etcd', 'etcd-3.7'), timeout: 240_000 }, () => {
       onTestFinished(() => guard.stop());
       guard.start();
       link.spoil(null, { delayMs: 600_000 });
-      await expect(guard.drainSnapshot(silent)).rejects.toThrow(`${silent} has stopped answering`);
+      await expect(guard.drainSnapshot(silent)).rejects.toThrow(`${silent} has stopped responding`);
       expect(guard.danger).toBeNull();
     }));
 

@@ -126,9 +126,9 @@ describe('keel try', { ...needs('etcd', 'etcd-3.6', 'etcd-3.7'), timeout: 480_00
       [['--peer-trusted-ca-file', foreign.caFile], /unknown authority.*--peer-trusted-ca-file/],
       [
         pair(foreign, 'foreign', '127.0.0.1'),
-        /cannot reach the peer port of member m1.*remote error: tls: .*refuses --peer-cert-file/,
+        /cannot reach the peer port of member m1.*remote error: tls: .*rejects --peer-cert-file/,
       ],
-      [[...pair(cluster.pki.authority, 'elsewhere', '127.0.0.9'), ...dialsAsMember], /would refuse.*127\.0\.0\.9/],
+      [[...pair(cluster.pki.authority, 'elsewhere', '127.0.0.9'), ...dialsAsMember], /would reject.*127\.0\.0\.9/],
       [['--listen-peer-urls', `https://${cluster.endpoints[0]}`], /address already in use/],
       [['--initial-advertise-peer-urls', `https://127.0.0.1:${closedPort}`], /cannot reach the learner's peer port/],
     ];

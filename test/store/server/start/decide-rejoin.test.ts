@@ -39,7 +39,7 @@ describe('the founding of a cluster', () => {
 
   test.each<[string, Peer[], Partial<DiscoveryState>]>([
     ['the member at http://b:2380 differs in --restore-from', offers, READY],
-    ['member a restores the backup when all members answer', [failed('b')], READY],
+    ['member a restores the backup when all members respond', [failed('b')], READY],
     ['if that data is gone now, restart the empty members', offers, { ...READY, clusters: ['c1'] }],
     ['does nothing with --initial-cluster-state existing', offers, { ...READY, volume: null }],
   ])('from a backup says why it waits: %s', (reason, peers, discovery) => {

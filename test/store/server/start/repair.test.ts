@@ -307,7 +307,7 @@ describe('without a safe repair', () => {
         harness.cluster.run(1000);
         expect(node.up).toBe(false);
         expect(harness.failures.at(-1)?.err.message).toMatch(
-          /^damaged store: .*restore its last backup into a new folder/,
+          /^damaged store: .*restore its last backup into a new directory/,
         );
       }
       expect(harness.asides(node)).toEqual([]);

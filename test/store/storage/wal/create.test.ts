@@ -71,7 +71,7 @@ describe('a new log', () => {
     const exists = { code: 'ERR_WAL_EXISTS', reason: 'there is a log already' };
     expect(thrownBy(() => Wal.create(disk, DIR, IDENTITY))).toMatchObject(exists);
     expect(thrownBy(() => Wal.replace(disk, DIR, START))).toMatchObject(exists);
-    const reason = `the folder is gone or empty, but ${MARK} says that a log was written`;
+    const reason = `the directory is gone or empty, but ${MARK} says that a log was written`;
     expect(thrownBy(() => Wal.create(markAlone(2), DIR, IDENTITY))).toMatchObject({ code: 'ERR_WAL_EXISTS', reason });
   });
 });

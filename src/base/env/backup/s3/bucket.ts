@@ -198,7 +198,7 @@ export class S3Bucket {
         const retryTimeoutMs =
           status === 503 || status === 429 ? RETRY_TIMEOUT_MS.busy : mayPass ? RETRY_TIMEOUT_MS.failing : 0;
         if (onWait === undefined || performance.now() - start >= retryTimeoutMs) throw error;
-        onWait(status === undefined ? 'S3 does not answer' : `S3 answers ${status} ${(error as Error).name}`);
+        onWait(status === undefined ? 'S3 does not respond' : `S3 responds with ${status} ${(error as Error).name}`);
         await sleep(waitMs * (0.5 + Math.random()), undefined, { signal: this.#closed.signal });
       }
     }

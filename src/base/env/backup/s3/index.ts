@@ -30,7 +30,7 @@ export function parseS3Url(url: string): { bucket: string; prefix: string } {
   }
   const folders = path.split('/').filter((folder) => folder !== '');
   if (folders.some((folder) => folder === '.' || folder === '..')) {
-    throw new Error('the prefix of an S3 URL cannot have "." or ".." as a folder');
+    throw new Error('the prefix of an S3 URL cannot have "." or ".." as a directory');
   }
   return { bucket, prefix: folders.map((folder) => `${folder}/`).join('') };
 }

@@ -133,7 +133,7 @@ function switchOver(disk: Disk, folders: Folders): void {
     disk.fsyncDir(dirname(from));
   };
   if (disk.isDirectory(`${newMember}/keel`) && !disk.isDirectory(newLog)) {
-    throw new ConfigError(`${log} is not the log's folder with which the import began; give the same --wal-dir`);
+    throw new ConfigError(`${log} is not the log's directory with which the import began; give the same --wal-dir`);
   }
   // Sync the folders first: a process that crashed may have renamed a file without a sync.
   for (const dir of [member, newMember, log, newLog, collecting]) if (disk.isDirectory(dir)) disk.fsyncDir(dir);

@@ -152,7 +152,7 @@ describe('an import that fails amid its switch', () => {
     failAt(host, `removeTree ${WORK}/lock`);
     expect(() => runImport(host)).toThrow('EIO');
     expect(() => runImport(host, { walDir: '/log' })).toThrow(
-      "/log is not the log's folder with which the import began",
+      "/log is not the log's directory with which the import began",
     );
     expect(() => runImport(host)).toThrow('EIO');
     runImport(host, { walDir: '/log' });
