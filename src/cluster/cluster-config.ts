@@ -84,7 +84,7 @@ export function syntaxTreeOf(text: string, shown: string): Node {
   );
 }
 
-/** Tells the cluster's folder even from a file that is broken or gone. `isGuess` says that the file may have named another one. */
+/** Returns the cluster's directory, even if the file is broken or gone. With `isGuess`, the file may have named another directory. */
 export function dataDirOf(file: string): { dataDir: string; isGuess: boolean } {
   const errors: ParseError[] = [];
   try {
@@ -217,7 +217,7 @@ function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: Ma
 
 /**
  * Returns the arguments of `keel server` for a member.
- * @param joins all members of the running cluster that it joins; default: it begins a cluster with those of the file
+ * @param joins the members of the running cluster that it joins. By default, it founds a cluster with the file's members
  */
 export function memberArgs(
   config: Pick<ClusterConfig, 'members'>,

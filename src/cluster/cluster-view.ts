@@ -5,9 +5,9 @@ import type { ListedMember, MemberReport } from './member-channel.js';
 import type { ClusterStatus, MemberStatus } from './status.js';
 import { isSameMember, largestClusters } from './stored-members.js';
 
-/** A member gives a read up after 7 s by default, and needs some of that time itself. */
+/** A read times out after 7 s by default, and the member needs some of that time itself. */
 export const READ_DELAY_MS_MAX = 6500;
-/** By default, a member gives a new connection up if its peer's first response takes this long. */
+/** By default, a member closes a new connection if its peer's first response takes this long. */
 const DIAL_DELAY_MS_MAX = 4500;
 
 /** What is known of one member at one moment. */
@@ -18,7 +18,7 @@ export interface MemberView extends ClusterMember, Pick<MemberStatus, 'state' | 
 /** Derives from the members' own reports and from the faults which member leads, and which ones can serve. */
 export class ClusterView {
   readonly members: readonly MemberView[];
-  /** A leader that has lost its quorum keeps its title for a while, but does not count here. */
+  /** A leader that has lost its quorum steps down only after a while. It is not the leader here. */
   readonly leader: MemberView | undefined;
   readonly #faults: Faults;
 
@@ -82,7 +82,7 @@ export class ClusterView {
     return leader === undefined ? null : `it is cut from the leader ${leader.name}`;
   }
 
-  /** A running voter that does not lead. One without a fault comes first, so that two commands strike two members. */
+  /** Picks a running voter that does not lead. It prefers a member without a fault, so that two commands affect two members. */
   followerBeside(other?: string): MemberView | undefined {
     const followers = this.members.filter((member) => {
       return isRunning(member.state) && member !== this.leader && member.name !== other && roleOf(member) !== 'learner';

@@ -1,4 +1,4 @@
-/** Writes cluster.config.json. An edit keeps all other text, which `modify` of jsonc-parser does not do for the comments beside it. */
+/** Writes cluster.config.json. Edits keep all other text, whereas jsonc-parser's `modify` would drop the comments beside an edit. */
 import { readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import type { Node } from 'jsonc-parser';
 import { applyEdits, getNodeValue } from 'jsonc-parser';

@@ -18,7 +18,7 @@ export interface ControlRequest {
     | 'slow'
     | 'heal';
   readonly member?: string | undefined;
-  /** The other end of a cut. The fields after it are the flags of the commands. */
+  /** The member at the other end of a cut link. The fields after this one are the commands' flags. */
   readonly peer?: string | undefined;
   readonly json?: boolean;
   readonly oneWay?: boolean;

@@ -1,4 +1,4 @@
-/** The commands that give faults and end them. Each returns a text that says what is now true, or throws the reason. */
+/** The commands that inject faults and heal them. Each returns a text that says what is now true, or throws an error. */
 import { isRunning } from './cluster-view.js';
 import type { ControlRequest } from './control.js';
 import { describeFault } from './faults.js';

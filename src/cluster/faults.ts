@@ -35,7 +35,7 @@ const CONFIRM_MS = 30_000;
 
 /**
  * The faults of the local cluster, of keel/testing and of the benchmark. Each method resolves when its change is in effect.
- * A pause ends with the member's process. Cuts and delays belong to its network and its disk, and so outlast a restart.
+ * A pause ends with the member's process. Cuts and delays belong to the member's network and disk, so they outlast a restart.
  */
 export class Faults {
   readonly #targets: () => readonly FaultTarget[];
@@ -124,7 +124,7 @@ export class Faults {
       const isPaused = this.isPaused(name);
       const isConfirmed = await callMember(child, isPaused ? 0 : CONFIRM_MS, 'setFaults', this.#faultsOf(name));
       if (isConfirmed || isPaused || !child?.connected || this.isPaused(name)) return;
-      throw new Error(`${name} has not answered for ${CONFIRM_MS / 1000} s; its faults change when it runs again`);
+      throw new Error(`${name} has not responded for ${CONFIRM_MS / 1000} s; its faults change when it runs again`);
     };
     await Promise.all(this.#targets().map(sendTo));
   }

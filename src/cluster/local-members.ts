@@ -22,7 +22,7 @@ interface LocalMember {
   readonly process: MemberProcess;
   /** The URLs that the other members dial. They differ from the file's if `member update` has put a proxy in between. */
   storedUrls: readonly string[];
-  /** From its last report. */
+  /** The value of the member's last report. */
   id?: string;
   pausedAs?: 'leader' | 'follower';
 }
@@ -61,7 +61,7 @@ export class LocalMembers {
     return [...this.#members.values()].map(({ process }) => process.state);
   }
 
-  /** What a reader of the members' logs needs to know. A member is struck while it has a fault or does not run. */
+  /** What a reader of the members' logs needs to know. A member counts as struck while it has a fault or is down. */
   get subjects(): LogSubject[] {
     const faulty = this.faults.list().map(({ member }) => member);
     return [...this.#members].map(([name, { id, process }]) => {
@@ -111,7 +111,7 @@ export class LocalMembers {
   start(name: string, stored: readonly StoredMember[] = [], moreFlags: readonly string[] = []): void {
     this.#mustBeOpen();
     const { settings, process } = this.get(name);
-    // If no member has a name yet, the first start was interrupted before the first election, and begins again.
+    // If no member has a name yet, the cluster's first start was interrupted before the first election. So repeat that start.
     const joins = stored.some((one) => one.name)
       ? stored.map((one, i) => ({
           name: isSameMember(settings, one) ? name : one.name || `unstarted-${i}`,
@@ -119,7 +119,7 @@ export class LocalMembers {
         }))
       : undefined;
     process.start([...memberArgs(this.config, settings, joins), ...logLevelOf(settings), ...moreFlags]);
-    // A member that is late to answer still gets the message.
+    // A member that does not respond in time still gets the message.
     if (this.faults.list().length > 0) this.faults.send().catch(() => {});
   }
 

@@ -1,4 +1,4 @@
-/** The messages between a member and the process that has started it, over Node's IPC channel. No port takes them. */
+/** The messages between a member and the process that has started it, over Node's IPC channel. No port accepts them. */
 import type { ChildProcess } from 'node:child_process';
 import type { EnvFaults } from '../base/env/faults/faulty-env.js';
 

@@ -53,12 +53,12 @@ export class MemberProcess {
     return this.#child?.pid;
   }
 
-  /** How the last run has ended, if nobody has asked it to. */
+  /** How the last run has ended, unless it was stopped on request. */
   get failure(): Exit | null {
     return this.#failure;
   }
 
-  /** A member ends by itself without an error only when it has been removed. */
+  /** A member exits by itself with status 0 only when it has been removed from the cluster. */
   get wasRemoved(): boolean {
     return this.#failure?.code === 0;
   }

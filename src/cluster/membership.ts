@@ -1,4 +1,4 @@
-/** `keel cluster add` and `remove`. Each looks at what is done already, so that it can be run again after a failure. */
+/** `keel cluster add` and `remove`. Each skips the steps that are already done, so it can be run again after a failure. */
 import { accessSync, constants, existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -55,7 +55,7 @@ export async function add(
   });
 }
 
-/** A learner of this name, or a member that has never started, is what an unfinished `add` leaves. */
+/** An unfinished `add` leaves a learner of this name, or a member that has never started. */
 function mustBeNew(name: string, inFile: ClusterMember | undefined, stored: readonly Member[]): void {
   const listed = inFile && findStored(stored, inFile);
   if (stored.some((one) => one.name === name && (one !== listed || !one.isLearner)))
@@ -64,12 +64,12 @@ function mustBeNew(name: string, inFile: ClusterMember | undefined, stored: read
     throw new Error(`${name} has the peer URL of the member ${listed.name}; give it another one`);
   if (inFile !== undefined && listed === undefined && hasData(inFile)) {
     throw new Error(
-      `${inFile.dataDir} has the data of an earlier member; give ${name} another "dataDir", or move that folder away`,
+      `${inFile.dataDir} has the data of an earlier member; give ${name} another "dataDir", or move that directory away`,
     );
   }
 }
 
-/** The member joins as a learner, so that it costs no quorum if it fails to start. */
+/** The member joins as a learner, so that the cluster keeps its quorum if the member fails to start. */
 async function joinCluster(
   members: LocalMembers,
   { cluster }: KeelClient,

@@ -30,7 +30,7 @@ export async function restart(members: LocalMembers, file: ClusterConfig, word =
   return [...notes, `restarted ${name}`, ...obstacles].join('\n');
 }
 
-/** Takes the file's flags. With another name, folder or address, the member would lose its data or its peers. */
+/** Takes only the flags from the file. With another name, directory or address, the member would lose its data or its peers. */
 function withNewFlags(
   running: ClusterMember,
   { file, members }: ClusterConfig,

@@ -149,7 +149,7 @@ export async function readRunFile(dataDir: string): Promise<RunFile | null> {
 function isCopy(run: RunFile, dataDir: string): boolean {
   if (run.directoryId !== undefined) return run.directoryId !== idAt(dataDir);
   if (run.file === undefined) return false;
-  // A file of 0.9.0 is a copy if the directory in which the cluster was started is another one, and still has the file.
+  // A run file of 0.9.0 has no inode. It is a copy if the cluster was started in another directory, which still has its run file.
   const original = dataDirOf(run.file).dataDir;
   try {
     return idAt(original) !== idAt(dataDir) && readFileSync(runFilePath(original), 'utf8').includes(run.token);

@@ -25,7 +25,7 @@ const LEFT_OUT = ['level', 'ts', 'caller', 'msg', 'local-member-id', 'urls', 'st
 /** These fields come first, since the end of a line may be cut off. */
 const FIRST = ['remote-peer-id', 'error', 'time spent', 'took', 'response type', 'request'];
 
-/** A fault must cause these warnings, at its member or at the others. */
+/** These warnings are the expected result of an injected fault, at any member. */
 const EFFECTS_ON_CLUSTER = [
   'no leader',
   'member has no leader',
@@ -39,7 +39,7 @@ const EFFECTS_ON_CLUSTER = [
   'handing leadership over',
   'apply request took too long',
 ];
-/** A fault must cause these warnings only at its own member. */
+/** These warnings are expected only at the member that has the fault. */
 const EFFECTS_ON_MEMBER = ['the main thread is busy', 'the disk of the log hangs', 'slow fdatasync'];
 
 export class ShortLines {

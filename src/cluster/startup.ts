@@ -14,7 +14,7 @@ const MOVE_MS = 20_000;
 
 /** Starts the members of a file. It follows the file where that is safe, and otherwise says how the file differs from the data. */
 export class Startup {
-  /** The members that still run in the process which this start gave them. Their failure to start ends the cluster. */
+  /** The members that have not been restarted since this start. If one of them fails to start, the cluster stops. */
   readonly inFirstRun = new Set<string>();
   isMoving = false;
   #hasCompared = false;
@@ -36,7 +36,7 @@ export class Startup {
     const { config } = this.#members;
     const old = config.members.filter(hasData);
     if (old.length === 0) return this.#startNewCluster();
-    // Beside members with data, one without would begin a cluster of its own. It waits until their list is known.
+    // A member without data would found a cluster of its own. So it waits until the members with data have said who belongs to theirs.
     for (const { name } of old) this.#start(name);
     let lists = await this.#settledLists();
     if (mayMove(config, lists)) {

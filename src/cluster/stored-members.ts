@@ -16,7 +16,7 @@ export interface StoredMember {
   readonly peerURLs: readonly string[];
 }
 
-/** The members that the data of one running member list. */
+/** The cluster's members, as one running member has stored them. */
 export interface StoredList {
   readonly of: ClusterMember;
   readonly clusterId: string;
@@ -25,7 +25,7 @@ export interface StoredList {
 
 /** A difference between the file and the data. */
 export interface Mismatch {
-  /** Member of the file that it concerns; null for one that only the data have. */
+  /** The file's member that differs, or null if a stored member is missing from the file. */
   readonly member: ClusterMember | null;
   /** Sentences that name the difference and the commands that mend it. */
   readonly advice: string;
@@ -61,7 +61,7 @@ export function largestClusters(clusterIds: readonly string[]): string[] {
 }
 
 /**
- * Compares the file with the cluster that most members belong to. A list may be out of date, so the closest one counts.
+ * Compares the file with the cluster that most members belong to. A member's list may be out of date, so the list that is closest to the file counts.
  * @param lists at least one
  */
 export function compareMembers(

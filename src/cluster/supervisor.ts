@@ -35,7 +35,7 @@ const FIRST_STATUS_MS = 10_000;
 
 /**
  * Runs a local cluster in one terminal: members are child processes, and their output is prefixed with their names. All
- * members start or none: if another program has the port of one, clients that look for the member would reach that
+ * members start, or none does. If another program had a member's port, that member's clients would reach the wrong
  * program.
  */
 export class Supervisor {
@@ -49,7 +49,7 @@ export class Supervisor {
   readonly #startup: Startup;
   /** Resolves with the names of the members that must serve, once all of them have been started. */
   #admitted: Promise<readonly string[]> = Promise.resolve([]);
-  /** The end of the last command that reads the file. Two restarts at once could lose the quorum, and two edits a member. */
+  /** Commands run one at a time: two restarts could lose the quorum, and two edits of the file could lose a member. */
   #lastChange: Promise<unknown> = Promise.resolve();
   #stopping: Promise<void> | null = null;
   #ended!: (failed: boolean) => void;
@@ -142,7 +142,7 @@ export class Supervisor {
     }
     const { dataDir } = this.#members.get(name).settings;
     const reason = wasRemoved
-      ? `${dataDir} has the data of a member that was removed; delete ${name} from ${this.#members.config.file}, or move that folder away`
+      ? `${dataDir} has the data of a member that was removed; delete ${name} from ${this.#members.config.file}, or move that directory away`
       : `${how}; see its last lines above`;
     this.#fail(`${name} failed to start: ${reason}. Stopping the others`);
   }
@@ -257,7 +257,7 @@ export class Supervisor {
 function portsTaken(taken: readonly PortClaim[], file: string): string {
   const list = taken.map(({ address, by }) => `${address} (${by})`).join(', ');
   return (
-    `in use by another program: ${list}. It may be an etcd, or a cluster that was started in another folder: stop it, or ` +
+    `in use by another program: ${list}. It may be an etcd, or a cluster that was started in another directory: stop it, or ` +
     `change the ports in ${file}. No member was started`
   );
 }

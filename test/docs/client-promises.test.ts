@@ -1,4 +1,4 @@
-/** The numbered promises of test/client/promises.md, and the tests that carry their numbers. */
+/** The numbered promises of docs/reference/client-promises.md, and the tests that carry their numbers. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { REPO_ROOT } from '../support/programs/binaries.js';
 const read = (path: string) => readFileSync(join(REPO_ROOT, path), 'utf8');
 
 test('each promise of the client has one number and a test, and each number in a title is a promise', () => {
-  const promises = read('test/client/promises.md').match(/(?<=\*\*)[A-Z]\d+(?=\*\* )/g) ?? [];
+  const promises = read('docs/reference/client-promises.md').match(/(?<=\*\*)[A-Z]\d+(?=\*\* )/g) ?? [];
   const files = readdirSync(join(REPO_ROOT, 'test/client'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts') && !name.endsWith('.long.test.ts'))
     .map((name) => `test/client/${name}`);

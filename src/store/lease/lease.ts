@@ -1,7 +1,7 @@
 import { SortedKeys } from './sorted-keys.js';
 
 /**
- * A lease and its attached keys. Replicated: id, ttl, remainingTtl and keys. The other fields belong to the leader and
+ * A lease and its attached keys. Only id, ttl, remainingTtl and keys are replicated. The other fields belong to the leader and
  * mean nothing on other members.
  */
 export class Lease {

@@ -20,7 +20,7 @@ export const LEASE_TTL_MAX = 9_000_000_000;
 /**
  * All leases of a member.
  *
- * Replicated: the leases, their TTLs and their keys. `grant`, `revoke`, `checkpoint`, `attach` and `detach` are called
+ * The leases, their TTLs and their keys are replicated. So `grant`, `revoke`, `checkpoint`, `attach` and `detach` are called
  * only at apply, on every member. Times of expiry are known only to the leader: `promote` restarts them, `renew`
  * extends one, `expired` returns the leases to revoke. A lease ends only by a revoke from the log. Times are ms on the
  * monotonic clock, passed in.
@@ -122,7 +122,7 @@ export class Lessor {
     this.#settle(id, 'not-found');
   }
 
-  /** Stores the leader's report of the seconds left. @param persist false: in memory only, as etcd before 3.6 */
+  /** Stores the leader's report of the seconds left. @param persist whether it also goes to the disk, as from etcd 3.6 on */
   checkpoint(id: bigint, remainingTtl: number, persist: boolean): 'done' | 'lease-not-found' {
     const lease = this.#leases.get(id);
     if (lease === undefined) return 'lease-not-found';
@@ -162,7 +162,7 @@ export class Lessor {
     return this.#keys.size;
   }
 
-  /** Lease of a key; 0n: none. */
+  /** Returns the lease of a key, or 0n if it has none. */
   leaseOf(key: string): bigint {
     return this.#keys.get(key)?.id ?? 0n;
   }
@@ -256,7 +256,7 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (lease === undefined) return 'not-found';
     this.#scheduleGranted(now);
-    // A revoke may be in the log already, so more time cannot be promised.
+    // The lease has expired. Its revoke may already be in the log, so a renewal cannot promise more time.
     if (lease.expiry <= now) return 'expired-pending-revoke';
     this.renewed++;
     this.#schedule(lease, Math.max(lease.expiry, from + this.#lifeMs(lease)));
@@ -297,7 +297,7 @@ export class Lessor {
   }
 
   /**
-   * Leases to propose a revoke for now. A lease is returned again only after the retry interval, in case its proposal
+   * Returns the leases whose revoke should be proposed now. A lease is returned again only after the retry interval, in case its proposal
    * was lost.
    */
   expired(now: number, limit: number): bigint[] {
@@ -315,7 +315,7 @@ export class Lessor {
   }
 
   /**
-   * Remaining TTLs to log now. A lease is returned again after each interval, until it is renewed, expires or is nearly
+   * Returns the remaining TTLs that should be logged now. A lease is returned again after each interval, until it is renewed, expires or is nearly
    * over.
    */
   dueCheckpoints(now: number, limit: number): Checkpoint[] {

@@ -121,7 +121,7 @@ export function executePut<T extends PutResponseFields>(txn: WriteTxn, req: PutR
   if (readsRow(req)) {
     const entry = txn.space.index.get(req.key);
     // The key existed at the check, but a delete from-key earlier in the same transaction may have removed it: the
-    // check for duplicates misses that case (check-txn.ts). etcd panics here; an empty value and no lease do no harm.
+    // check for duplicates misses that case (check-txn.ts). etcd panics here. Keel stores an empty value without a lease.
     const kv = entry?.isLive ? decodeKeyValue(txn.space.row(entry.main, entry.sub)) : null;
     if (req.ignoreValue) value = kv?.value ?? EMPTY;
     if (req.ignoreLease) lease = kv?.lease ?? 0n;

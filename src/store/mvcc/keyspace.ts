@@ -20,7 +20,7 @@ export class Keyspace {
   currentRev = 1;
   /** Reads below this revision are refused. It changes when a compaction is applied, and is -1 before the first compaction. */
   compactRev = -1;
-  /** Rows below this revision are deleted; <= compactRev. Local progress, on which nothing replicated may depend. */
+  /** Rows below this revision are deleted. It is at most compactRev, and differs between members, so no replicated state may depend on it. */
   finishedCompactRev = -1;
   /** Revision of the last compaction that began on this member. The index may lack states below it. This is local progress too. */
   cutRev = -1;

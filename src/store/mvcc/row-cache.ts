@@ -10,13 +10,13 @@ const PLACES_MIN = 256;
 const SLACK_BYTES = 1 << 20;
 /** Slots that repacking looks at for each new row. */
 const REPACK_PLACES = 16;
-/** The hand that follows the time visits every slot once in this time. */
+/** The sweep for old rows visits every slot once in this time. */
 const AGING_MS = 15_000;
 
 /**
  * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
  * slots, chosen by its revision. If the bytes are used up, a clock hand moves over the slots and evicts rows that were
- * not read since its last pass. Another hand moves with the time, and evicts rows that nobody reads although there is room.
+ * not read since its last pass. A second hand moves with the time, and evicts old rows even if the cache has room.
  */
 export class RowCache {
   #bytesMax: number;
@@ -119,7 +119,7 @@ export class RowCache {
     let place = first;
     while (place < first + WAYS && this.#rows[place] !== null) place++;
     if (place === first + WAYS) {
-      // All slots are taken: evict the first row that was not read lately, else the first.
+      // All slots are taken. Evict the first row that was not read lately, or the row in the first slot if all were read.
       place = first;
       while (place < first + WAYS && this.#hot[place] === 1) this.#hot[place++] = 0;
       if (place === first + WAYS) place = first;

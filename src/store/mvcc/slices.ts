@@ -3,5 +3,5 @@ export interface Turn {
   keys: number;
 }
 
-/** Part of a transaction, which stays open until the generator returns: half a million keys take a second. */
+/** A part of a transaction that runs over several turns. The transaction stays open until the generator returns. */
 export type Slices<T> = Generator<undefined, T>;

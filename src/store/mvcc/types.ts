@@ -132,7 +132,7 @@ export interface LeaseAttachments {
   attach(id: bigint, key: string): void;
   /** Detaches a key, if it has a lease. */
   detach(key: string): void;
-  /** Lease of a key; 0n: none. */
+  /** Returns the lease of a key, or 0n if it has none. */
   leaseOf(key: string): bigint;
   /** Number of keys that have a lease. */
   readonly attachedCount: number;
@@ -179,14 +179,14 @@ export interface MvccOptions {
   readonly compactionSliceRows?: number;
   /** Says whether many responses wait for slow clients. In that case only tiny responses are returned whole. */
   readonly isOverloaded?: () => boolean;
-  /** Calls back when the next step of a compaction may begin; null, the default: at once. */
+  /** Calls back when the next step of a compaction may begin. With null, which is the default, steps follow at once. */
   readonly compactionPause?: ((resume: () => void) => void) | null;
   /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */
   readonly watchFragmentBytes?: number;
   readonly leases?: LeaseAttachments;
   /** Folder to which the plans of slow clients' reads are spilled when other reads need the memory. Without it, the other reads wait. */
   readonly spill?: Pick<SpillFolder, 'write'> | null;
-  /** Index checkpoint to start from; null, the default: read every row. */
+  /** The index checkpoint to start from. With null, which is the default, every row is read. */
   readonly checkpoint?: CheckpointSource | null;
   /**
    * Called when there is work in slices (a compaction, watchers behind): call `step()` soon, and as long as it returns

@@ -1,4 +1,4 @@
-/** Programs with values, live maps and registrations. The numbers are those of the promises in test/client/promises.md. */
+/** Programs with values, live maps and registrations. The numbers are those of the promises in docs/reference/client-promises.md. */
 import type { KeelError, LiveMap, StandardSchema } from '../../../src/client/index.js';
 import type { Program, Run } from './run.js';
 import type { Actor } from './stage.js';

@@ -1,4 +1,4 @@
-/** Programs with scheduled jobs. The numbers are those of the promises in test/client/promises.md. */
+/** Programs with scheduled jobs. The numbers are those of the promises in docs/reference/client-promises.md. */
 import type { Program, Run } from './run.js';
 import type { Actor } from './stage.js';
 

@@ -1,4 +1,4 @@
-/** Programs with locks and elections. The numbers are those of the promises in test/client/promises.md. */
+/** Programs with locks and elections. The numbers are those of the promises in docs/reference/client-promises.md. */
 import type { Rng } from '../../../src/base/util/rng.js';
 import type { Compare, HeldLock, KeelError, Session } from '../../../src/client/index.js';
 import type { Program, Run } from './run.js';

@@ -1,4 +1,4 @@
-/** Programs whose calls must not stop in silence. The numbers are those of the promises in test/client/promises.md. */
+/** Programs whose calls must not stop in silence. The numbers are those of the promises in docs/reference/client-promises.md. */
 import type { KeelClient, TickRun } from '../../../src/client/index.js';
 import type { Program } from './run.js';
 import type { Api } from './stage.js';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 
-const PAGE = 'test/client/promises.md';
+const PAGE = 'docs/reference/client-promises.md';
 
 /** Returns the words of the promise with this label, such as L1, without their links. */
 export function promiseText(label: string): string {

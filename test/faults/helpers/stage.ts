@@ -40,7 +40,7 @@ export interface Stage {
   actor(name: string, user: string | null): Actor;
 }
 
-/** A broken promise of test/client/promises.md. */
+/** A broken promise of docs/reference/client-promises.md. */
 export class Violation extends Error {
   readonly promise: string;
   /** The stage's time at which a check failed. */

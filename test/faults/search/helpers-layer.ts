@@ -17,6 +17,6 @@ export const helpers: Layer = async (seed, { mutants, isPlain, replay, failed, m
     verdict:
       promise === UNEXPECTED
         ? "a run of the client's helpers ends with an unexpected error"
-        : `a run breaks the promise ${promise} of test/client/promises.md`,
+        : `a run breaks the promise ${promise} of docs/reference/client-promises.md`,
   };
 };

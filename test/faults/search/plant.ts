@@ -28,7 +28,7 @@ function plant(bug: PlantedBug, copy: string): URL {
   }
   symlinkSync(join(copy, 'dist'), join(suites, 'src'), 'junction');
   symlinkSync(join(REPO_ROOT, 'node_modules'), join(suites, 'node_modules'), 'junction');
-  const file = 'test/client/promises.md';
+  const file = 'docs/reference/client-promises.md';
   cpSync(join(REPO_ROOT, file), join(copy, file));
   return pathToFileURL(join(suites, 'test/faults/search/worker.js'));
 }

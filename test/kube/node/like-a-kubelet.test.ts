@@ -84,7 +84,7 @@ test('process nodes do what the kubelet did', { ...LONG, ...needsSystem('linux')
 });
 
 test('the manual names each difference', () => {
-  const manual = readFileSync(new URL('../../../docs/internals/kubernetes-differences.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/kubernetes/differences.md', import.meta.url), 'utf8');
   const text = manual.replace(/\s+/g, ' ');
   expect(DIFFERENCES.filter((difference) => !text.includes(difference.manual))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-# Where Keel's nodes differ from outcomes.yaml. `manual` quotes docs/internals/kubernetes-differences.md.
+# Where Keel's nodes differ from outcomes.yaml. `manual` quotes docs/kubernetes/differences.md.
 
 - manual: a probe of a port that is declared or given as a number passes
   pods: [port-closed]

@@ -2,7 +2,7 @@ import type { Mutant } from './mutant.js';
 
 /** A bug of the client's helpers. `npm run sim` does not run those: `npm run test:faults` finds it. */
 export interface ClientMutant extends Mutant {
-  /** Numbers of the promises in test/client/promises.md that it breaks. */
+  /** Numbers of the promises in docs/reference/client-promises.md that it breaks. */
   readonly promises: readonly string[];
   /** The programs, kinds of faults and logins (default: all) under which one of a few runs shows it. */
   readonly aim: {

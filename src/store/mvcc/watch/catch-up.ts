@@ -105,7 +105,7 @@ export class CatchUp implements LargeRevisionOwner {
     const { readBytes, readRows } = this.#history;
     const events = turn();
     const meter = watcher.stream.sink.meterFor?.(watcher.id);
-    // A turn that reports a whole step's events has only walked one slice of the index, so its cost is capped.
+    // Cap the cost: a turn that has only walked a slice of the index reports the events of a whole step.
     meter?.add('event-replayed', Math.min(events, this.#responseLimits.events));
     if (this.#history.readRows === readRows) return events;
     meter?.add('replay-read', 1);

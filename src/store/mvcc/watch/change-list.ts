@@ -9,7 +9,7 @@ const NO_CHANGES: RecordedChange[] = [];
 
 /** Records the changes of the open transaction for watchers, unless they are too large to be held at once. */
 export class ChangeList {
-  /** Null: the changes are not recorded, and watchers read them from the history. */
+  /** It is null if the changes are not recorded. Watchers then read them from the history. */
   #changes: RecordedChange[] | null = null;
   /** Separate slabs for the events. The event log keeps the events alive, and would also keep any short-lived buffers in the same slab. */
   readonly #slabs = new EventSlabs();

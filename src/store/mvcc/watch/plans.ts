@@ -125,7 +125,7 @@ export class Plans {
     this.#keepOnly(watcher, (plan) => plan.scope.to >= watcher.next);
   }
 
-  /** Drops the plans of a watcher that can be made again, since no compaction has reached their revisions. */
+  /** Drops those of a watcher's plans that no compaction has reached, since they can be made again. */
   dropRepeatable(watcher: Watcher): void {
     this.#endWalkOf(watcher);
     this.#keepOnly(watcher, (plan) => plan.scope.from <= plan.space.cutRev);

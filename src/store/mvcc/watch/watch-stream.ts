@@ -130,7 +130,7 @@ export class WatchStream implements WatcherStream {
 
   tick(now: number): void {
     if (now < this.nextProgress) return;
-    // The next time counts from the schedule. Counted from this tick, an interval of 105 ms would take two ticks of 100 ms.
+    // Count the next interval from when this one was due. Counted from this tick, an interval of 105 ms would take two ticks of 100 ms.
     const lateMs = (now - this.nextProgress) % this.progressIntervalMs;
     this.nextProgress = now - lateMs + this.progressIntervalMs;
     this.#notifyProgress();

@@ -45,7 +45,7 @@ export class Watcher {
   next: number;
   /** Earliest revision from which the client would resume. It knows only what it was sent, so a quiet watcher's is far below `next`. */
   resumeRev: number;
-  /** The last compaction that this watcher was not kept through. It starts as the last compaction before the watcher was created. */
+  /** The revision of the last compaction that did not keep this watcher's events. At first it is the store's compact revision. */
   compactRev: number;
   /** Nothing was sent since the last progress tick. */
   idle = true;
