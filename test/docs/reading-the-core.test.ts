@@ -8,7 +8,7 @@ const read = (path: string): string => readFileSync(join(REPO_ROOT, path), 'utf8
 const page = read('docs/internals/reading-the-core.md');
 
 test('each function and class that the guided reading names is declared in the file that it names', () => {
-  const named = [...page.matchAll(/`(\w+)` in `([\w/-]+\.ts)`/g)];
+  const named = [...page.matchAll(/`(#?\w+)` in `([\w/-]+\.ts)`/g)];
   expect(named.length).toBeGreaterThan(30);
   const missing = named.filter(([, name, file = '']) => {
     const source = read(`src/store/${file.includes('/') ? '' : 'raft/'}${file}`);

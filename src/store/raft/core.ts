@@ -238,7 +238,10 @@ export class Core {
     return new Message(kind, to, this.id, this.term);
   }
 
-  /** Queues a message. Votes, vote requests and append responses imply that our state is durable, so they wait for the next write. */
+  /**
+   * Queues a message. Votes, vote requests and append responses imply that our state is durable, so they wait for the next write.
+   * The server's pump sends `messagesAfterPersist` once that write is synced.
+   */
   send(m: Message): void {
     assert(m.to !== this.id && m.to !== NONE, () => `raft: a message to ${name(m.to)}`);
     switch (m.kind) {

@@ -66,6 +66,7 @@ export function afterMatch(r: Core): void {
   }
 }
 
+/** Lowers the member's nextIndex. `flushAppends` then retries from there, when the next Ready is taken. */
 function handleRejection(r: Core, p: Progress, m: Message): void {
   // The member's terms up to the hint are at most m.logTerm, so skip our entries with higher terms.
   const hint = m.logTerm > 0 ? r.log.findConflictByTerm(m.rejectHint, m.logTerm) : m.rejectHint;

@@ -142,7 +142,7 @@ export class Progress {
     // The response is older than an acknowledgement, or the member's disk has lost entries. In both cases, it would not help to repeat the append.
     if (rejected <= this.match) return false;
     if (this.state === ProgressState.Replicate) {
-      // Appends were reordered or lost. Entries up to `match` still match: continue there.
+      // Appends were reordered or lost. Entries up to `match` still match, so `next` goes back to just after it.
       this.becomeProbe();
       return true;
     }

@@ -413,14 +413,14 @@ export class Raft {
     // Entries after a snapshot come in the next Ready, with the messages and the commit index that depend on them.
     const split = r.log.hasUnoffered;
     const commit = split ? Math.min(r.log.committed, r.log.offered) : r.log.committed;
-    const promised = r.term !== this.#hardTerm || r.vote !== this.#hardVote;
-    if (promised || offered.syncsCommit || commit !== this.#hardCommit) {
+    const hasNewTermOrVote = r.term !== this.#hardTerm || r.vote !== this.#hardVote;
+    if (hasNewTermOrVote || offered.syncsCommit || commit !== this.#hardCommit) {
       this.#hardTerm = r.term;
       this.#hardVote = r.vote;
       this.#hardCommit = commit;
       rd.hardState = { term: r.term, vote: r.vote, commit };
     }
-    rd.mustSync = promised || offered.syncsCommit || rd.entries.length > 0 || rd.snapshot !== null;
+    rd.mustSync = hasNewTermOrVote || offered.syncsCommit || rd.entries.length > 0 || rd.snapshot !== null;
     rd.committedEntries = r.log.takeCommitted();
     rd.messages = r.messages;
     if (!split) {

@@ -41,7 +41,7 @@ const tuning = [
     'lastTerm > own || (lastTerm === own && lastIndex >= this.lastIndex)',
     'lastIndex >= this.lastIndex',
   ),
-  bug('vote-not-synced', 'raft/raft', 'rd.mustSync = promised ||', 'rd.mustSync ='),
+  bug('vote-not-synced', 'raft/raft', 'rd.mustSync = hasNewTermOrVote ||', 'rd.mustSync ='),
   { name: 'half-is-a-majority', file: 'base/util/majority.js', from: '(n >> 1) + 1', to: '(n + 1) >> 1' },
   bug('append-ignores-previous-term', 'raft/log', '!this.matches(prevIndex, prevTerm)', 'prevIndex > this.lastIndex'),
   bug(

@@ -230,6 +230,7 @@ export class Pump {
   }
 
   #persist({ hardState, entries }: Ready, flight: InFlight): void {
+    // This gives each entry the encoded form that the WAL's type of an entry requires, which the cast below cannot tell the compiler.
     for (const entry of entries) entryWire(entry);
     if (entries.length > 0) this.walBatches.observe(entries.length);
     failpoint('raftBeforeSave');
