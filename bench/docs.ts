@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/programs/binaries.js';
 import type { RoundReport, Row } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, sections, summaryRows } from './summary.js';
+import { ceilingRows, sections, summaryRows, sustainedRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -55,6 +55,12 @@ The repository's \`test/suites/README.md\` lists the known cases.
 ## Other results
 
 ${comparisons(others)}
+
+## For two minutes
+
+This is the highest rate of puts of 256 B that each store has held for two minutes within a p99 of 100 ms, in steps of 15 %.
+
+${rows(sustainedRows(rounds))}
 
 ## On larger machines
 

@@ -1,5 +1,6 @@
 /** The works `kubernetes` and `ordinary` of `keel bench`, with the CPU time and the memory that the members need for it. */
 
+import { Worker } from 'node:worker_threads';
 import { parseOptions } from '../src/cli/keel/bench-flags.js';
 import { countCosts } from '../src/tools/bench/costs.js';
 import { EVENT_TTL_SECONDS, slicesOf, Traffic } from '../src/tools/bench/kubernetes/traffic.js';
@@ -15,13 +16,17 @@ import type { System } from './system.js';
 import { storeStage } from './system.js';
 
 const SAMPLE_MS = 100;
+const BUSY_LOOPS = 4;
+/** A quiet cluster has never had a burst of writes, which would compile its code and raise its memory. */
+const QUIET = ['--rate=30', '--writes=10000', '--nodes=200', '--pod-size=6KB'];
 const TENTH = ['--nodes=500', '--pods=2000', '--writes=4000'];
 
 /** Each round gets new members, so that its memory owes nothing to the round before. */
 export function kubernetesStages(options: BenchOptions): Stage<System>[] {
   const stage = (group: 'kubernetes' | 'ordinary', name: string, flags: readonly string[]): Stage<System> => {
     const { load, hasTls } = parseOptions([`--work=${group}`, ...flags]);
-    return storeStage(options, [{ group, name, ...steps(load as KubernetesLoad) }], { isQuiet: true, hasTls });
+    const round = { group, name, ...steps(load as KubernetesLoad) };
+    return storeStage(options, [name === ORDINARY.crowded ? besideBusyLoops(round) : round], { isQuiet: true, hasTls });
   };
   const { isShort } = options;
   const fewer = isShort ? ['--warm=2000', '--writes=200'] : [];
@@ -31,7 +36,24 @@ export function kubernetesStages(options: BenchOptions): Stage<System>[] {
     stage('ordinary', ORDINARY.slow, ['--writes=10000', ...fewer]),
     stage('ordinary', ORDINARY.cold, [...fewer, '--warm=0']),
     stage('ordinary', ORDINARY.busy, ['--rate=300', '--writes=6000', ...fewer]),
+    stage('ordinary', ORDINARY.crowded, [...QUIET, ...fewer, '--warm=0']),
   ];
+}
+
+/** Keeps the cores busy from the round's first slice to its end. The loops are threads, so that none can outlive the benchmark. */
+function besideBusyLoops(round: Round<System>): Round<System> {
+  const loops: Worker[] = [];
+  return {
+    ...round,
+    run(system) {
+      while (loops.length < BUSY_LOOPS) loops.push(new Worker('for (;;);', { eval: true }));
+      return round.run(system);
+    },
+    async finish(system) {
+      await Promise.all(loops.splice(0).map((loop) => loop.terminate()));
+      await round.finish?.(system);
+    },
+  };
 }
 
 function steps(load: KubernetesLoad): Omit<Round<System>, 'group' | 'name'> {

@@ -26,7 +26,8 @@ import { smallStages } from './rounds.js';
 import { slowDiskStages } from './slow-disk.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
-import { rowNamesOf, rowsOf } from './summary.js';
+import { rowNamesOf, rowsOf, SUSTAINED } from './summary.js';
+import { sustainedStage } from './sustained.js';
 import { toolStages } from './tool.js';
 
 async function main(): Promise<number> {
@@ -107,11 +108,12 @@ function chosenStages(options: BenchOptions): Stage[] {
     // These come last, so that a run that is cut short has all rows of the page's first table.
     ...(hasTool ? largeStages(options) : []),
     fullStage(options),
+    sustainedStage(options),
   ];
   const isChosen = ({ group, name }: Stage['rounds'][number]): boolean => {
     const rows = rowNamesOf(name);
     const matches = [name, ...rows].some((text) => options.match?.test(text) ?? true);
-    return options.groups.has(group) && matches && (!options.isTable || rows.length > 0);
+    return options.groups.has(group) && matches && (!options.isTable || rows.length > 0 || name === SUSTAINED);
   };
   return all
     .filter(({ labels, rounds }) => labels.length > 0 && rounds.some(isChosen))

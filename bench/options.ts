@@ -13,6 +13,7 @@ export const GROUPS = [
   'ordinary',
   'slow-disk',
   'light',
+  'sustained',
   'tool',
   'large',
   'put',

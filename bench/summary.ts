@@ -34,6 +34,7 @@ export const ORDINARY = {
   slow: 'an ordinary cluster, 40 writes per second',
   cold: 'an ordinary cluster in its first minute',
   busy: 'an ordinary cluster, 300 writes per second',
+  crowded: 'an ordinary cluster beside four busy loops',
 };
 export const SLOW_DISK = {
   leader: "the leader's syncs take 50 ms longer",
@@ -41,6 +42,7 @@ export const SLOW_DISK = {
   tenth: 'every tenth sync of the leader takes 80 ms longer',
 };
 export const CONNECTION = 'a new connection with a client certificate for each range';
+export const SUSTAINED = 'the highest rate of puts for two minutes';
 export const LIGHT = '1,000 puts per second of 3 KB';
 
 /** The published table. A row is named as its round, unless it says otherwise. */
@@ -54,6 +56,10 @@ const ROWS: readonly (readonly [round: string, quantity: Quantity, work?: string
   [ORDINARY.busy, CPU, '300 writes per second: CPU of three members per write'],
   [ORDINARY.busy, DISK, '300 writes per second: written to three disks per write'],
   [ORDINARY.busy, SYNCS, '300 writes per second: syncs of three members per write'],
+  [ORDINARY.crowded, MEDIAN, 'busy machine, 30 writes per second: median write latency'],
+  [ORDINARY.crowded, P99, 'busy machine, 30 writes per second: p99 write latency'],
+  [ORDINARY.crowded, CPU, 'busy machine, 30 writes per second: CPU of three members per write'],
+  [ORDINARY.crowded, ANONYMOUS, 'busy machine, 30 writes per second: anonymous memory of the largest member'],
   [SLOW_DISK.leader, MEDIAN, 'slow disk at the leader: median put latency there'],
   [SLOW_DISK.leader, OTHERS_MEDIAN, 'slow disk at the leader: median put latency at the other members'],
   [SLOW_DISK.follower, MEDIAN, 'slow disk at a follower: median put latency there'],
@@ -188,6 +194,16 @@ export function ceilingRows(rounds: readonly RoundReport[]): string[][] {
     return [[name, `${number(main)} µs`, `${number(Number((1e6 / main).toPrecision(2)))} /s`, ...leaders]];
   });
   return [['work', 'main thread', 'ceiling', "Keel's leader", "etcd's leader"], ...rows];
+}
+
+/** The rate that each store has held for two minutes. It comes from one search, and so has no interval. With its head. */
+export function sustainedRows(rounds: readonly RoundReport[]): string[][] {
+  const { runs = {} } = rounds.find(({ name }) => name === SUSTAINED) ?? {};
+  const rows = Object.entries(runs).flatMap(([label, [run]]) => {
+    const store = label === 'keel' ? 'Keel' : label;
+    return run?.latency ? [[store, `${number(run.perSecond)} /s`, `${number(run.latency.p99)} ms`]] : [];
+  });
+  return [['store', 'rate', 'p99'], ...rows];
 }
 
 function number(value: number): string {

@@ -14,8 +14,13 @@ export interface Puts extends Pick<PutsLoad, 'keys' | 'valueBytes' | 'clients' |
 }
 
 /** Loads the member that listens on this port. A put that was due and never sent counts as failed. */
-export async function sendPuts(port: number, puts: Puts, burst: Burst): Promise<DriveResult> {
-  const site = siteAt(`http://127.0.0.1:${port}`, puts.prefix);
+export async function sendPuts(
+  port: number,
+  puts: Puts,
+  burst: Burst,
+  ofSite: Partial<Site> = {},
+): Promise<DriveResult> {
+  const site = { ...siteAt(`http://127.0.0.1:${port}`, puts.prefix), ...ofSite };
   const load: PutsLoad = { work: 'puts', ...puts, ...burst, p99LimitMs: null, faults: [], compacts: false };
   const generator = new PutGenerator(load, site);
   try {

@@ -5,7 +5,7 @@ import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED, toMetrics, withBackground } from '../../bench/metrics.js';
 import { parseOptions, sidesOf } from '../../bench/options.js';
 import { withFigures } from '../../bench/report.js';
-import { rowNamesOf, rowsOf } from '../../bench/summary.js';
+import { rowNamesOf, rowsOf, SUSTAINED } from '../../bench/summary.js';
 import { Histogram } from '../../src/tools/bench/histogram.js';
 
 const RENEWALS = 'lease renewals, 200 clients';
@@ -59,6 +59,13 @@ test('the benchmark page begins with twelve rows, and shows every other row that
   expect(others).not.toContain('WORSE');
   const measured = report.rounds.flatMap(({ name }) => rowNamesOf(name));
   expect(namesIn(main + worse + others).sort()).toEqual(measured.sort());
+});
+
+test('the benchmark page shows the rate that each store has held for two minutes', () => {
+  const held = (perSecond: number, p99: number) => [{ ...rate(perSecond), latency: { p50: 1, p99, p999: 1, max: 1 } }];
+  expect(page(SUSTAINED, held(9000, 60), held(4000, 90))).toContain(
+    '| Keel | 9,000 /s | 60 ms |\n| etcd | 4,000 /s | 90 ms |',
+  );
 });
 
 test('the published benchmark page is the one that its JSON file gives', () => {
