@@ -120,6 +120,8 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     for (const name of disk.list(making)) disk.removeTree(`${making}/${name}`);
     const clusterId = yield* writeStore(env, `${making}/keel`, plan, database);
     yield* writeLog(Wal.create(disk, log, { nodeId: plan.memberId, clusterId }, { markFile: mark }), plan);
+    // A restore that has lost the race for the lock may have taken the marker back.
+    if (readMarker(disk, dataDir) !== 'own') writeMarker(disk, paths.snapFolder(dataDir), 'own');
     noteLogFolder(disk, options);
     stampAnew(env, dataDir, plan.memberId);
     noteSource(env, dataDir, `restored by keelutl from a snapshot of revision ${plan.revision - plan.bump}`);
@@ -217,6 +219,8 @@ export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = '
   makeMemberFolder(disk, dataDir);
   writeMarker(disk, snap, 'own');
   return () => {
+    // Another restore may have begun to write here, or may have finished. The marker is then that restore's too.
+    if (disk.list(making).length > 0 || disk.isDirectory(paths.storeFolder(dataDir))) return;
     for (const dir of created) if (dir === snap || disk.list(dir).length === 0) disk.removeTree(dir);
   };
 }

@@ -168,6 +168,26 @@ describe('a restore', () => {
     expect(host.disk.list(STORE_DIR)).not.toContain('half');
   });
 
+  test.each(['checks its file', 'writes', 'has finished'])(
+    'leaves the marker that stops etcd, if a second restore gives up while the first one %s',
+    (moment) => {
+      const host = new Host();
+      let takeBack = beginRestore(host.env, '/d');
+      const giveUp = (): void => {
+        takeBack();
+        takeBack = () => {};
+      };
+      const onProgress: RestoreOptions['onProgress'] = (step) => {
+        if (step === 'write' && moment === 'writes') giveUp();
+        // This is all that is left of a race in which the second restore has removed the marker just after its look at the directory.
+        if (step === 'check' && moment === 'checks its file') host.disk.removeTree('/d/member/snap');
+      };
+      restore(host, { onProgress });
+      giveUp();
+      expect(inspect(host.disk, { dataDir: '/d' })).toMatchObject({ marker: 'own', unfinished: null });
+    },
+  );
+
   test('keeps the files of another restore that has finished while it checked its file', () => {
     const host = new Host();
     const files = [`${STORE_DIR}/KEEL`, `${LOG_DIR}/${FIRST_SEGMENT}`, MARK];
