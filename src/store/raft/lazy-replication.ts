@@ -1,11 +1,23 @@
-import type { Core } from './core.js';
+import type { ResolvedConfig } from './config.js';
+import type { RaftLog } from './log.js';
 import type { Message } from './message.js';
 import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
+import type { Tracker } from './tracker.js';
 import type { NodeId } from './types.js';
 
 /** The most entries that are held back from one member. */
 const HELD_ENTRIES_MAX = 64;
+
+/** The part of `Core` that lazy replication reads and changes. */
+interface LeaderState {
+  readonly id: NodeId;
+  readonly config: ResolvedConfig;
+  readonly log: RaftLog;
+  readonly tracker: Tracker;
+  readonly isChanging: boolean;
+  mustReplicate: boolean;
+}
 
 /**
  * An extension of Raft that saves syncs under load. A follower at which no client waits gets entries at once only if the last commit
@@ -18,9 +30,9 @@ export class LazyReplication {
   isOn = false;
   /** Leader: the next appends carry the entries and the commit index that were held back. */
   isDue = false;
-  readonly #core: Core;
+  readonly #core: LeaderState;
 
-  constructor(core: Core) {
+  constructor(core: LeaderState) {
     this.#core = core;
   }
 

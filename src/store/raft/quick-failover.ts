@@ -1,8 +1,22 @@
-import type { Core } from './core.js';
+import type { ResolvedConfig } from './config.js';
+import type { Tracker } from './tracker.js';
+import type { NodeId } from './types.js';
 import { Role } from './types.js';
 
 /** Each voter campaigns this much later than the voter before it, which avoids a split vote. */
 const TURN_TICKS = 2;
+
+/** The part of `Core` that a failover reads and changes. */
+interface ElectionState {
+  readonly id: NodeId;
+  readonly config: ResolvedConfig;
+  readonly tracker: Tracker;
+  readonly role: Role;
+  readonly leader: NodeId;
+  readonly promotable: boolean;
+  readonly electionElapsed: number;
+  electionTimeout: number;
+}
 
 /**
  * An extension of Raft that replaces a crashed leader without waiting for the election timeout. When the server reports that the leader's
@@ -12,11 +26,11 @@ const TURN_TICKS = 2;
 export class QuickFailover {
   /** The leader's process is probably gone, so its lease no longer keeps us from voting. */
   isLeaderDown = false;
-  readonly #core: Core;
+  readonly #core: ElectionState;
   /** The number of campaigns that may still begin after the short timeout. */
   #campaignsLeft = 0;
 
-  constructor(core: Core) {
+  constructor(core: ElectionState) {
     this.#core = core;
   }
 

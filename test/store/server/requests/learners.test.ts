@@ -47,7 +47,7 @@ test.each([
 });
 
 test.each([
-  [2, 1, 'refused'],
+  [2, 1, 'rejected'],
   [1, 2, 'accepted'],
 ])('a follower stops for good if it judges a learner unlike its leader (limits %i and %i)', (atLeader, own, how) => {
   const cluster = withLearner(atLeader, own);

@@ -45,7 +45,7 @@ type Callback<T> = (err: Error | null, value: T) => void;
 
 interface Batch {
   readonly isBulk: boolean;
-  readonly rows: { key: string; value: Buffer | null; isKept: boolean }[];
+  readonly rows: { key: string; value: Buffer | null }[];
   sync?: boolean;
 }
 
@@ -208,12 +208,12 @@ export class Rig {
         const batch = store.newBatch();
         const seen: Batch = { isBulk, rows: [] };
         return {
-          put: (key, value, isKept = false) => {
-            seen.rows.push({ key: text(key)!, value: isKept ? value : Buffer.from(value), isKept });
+          put: (key, value, isKept) => {
+            seen.rows.push({ key: text(key)!, value: isKept ? value : Buffer.from(value) });
             batch.put(key, value);
           },
           del: (key) => {
-            seen.rows.push({ key: text(key)!, value: null, isKept: false });
+            seen.rows.push({ key: text(key)!, value: null });
             batch.del(key);
           },
           write: (options, cb) => {

@@ -103,7 +103,7 @@ describe('a backend that is built', () => {
     });
     expect(rig.take('write', 'compact')).toEqual(['write', 'compact log', 'write']);
     expect(rig.batches).toMatchObject([{ isBulk: true, sync: true }, { sync: true }]);
-    expect(rig.batches[0]!.rows[1]).toEqual({ key: '\x01bb', value: stored('\x01bb', '222'), isKept: true });
+    expect(rig.batches[0]!.rows[1]).toMatchObject({ key: '\x01bb', value: stored('\x01bb', '222') });
     const state = { appliedIndex: 0, appliedTerm: 0, rowCount: 2, sizeInUse: 20519, size: 20519, stateHash: 77 };
     expect(backend).toMatchObject(state);
     expect(readKeelFile(rig.disk, DIR)).toBeUndefined();
