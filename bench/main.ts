@@ -84,7 +84,7 @@ function findPrograms(options: BenchOptions): string | undefined {
   else if (options.otherKeels.length === 0)
     console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
   const noTool = missingProgram('benchmark');
-  if (noTool && options.isTable) return noTool;
+  if (noTool && options.isTable && !options.isPart) return noTool;
   if (noTool) console.error(`bench: the groups light, tool and large are left out: ${noTool}`);
   return missing(options.subject) ?? (options.etcd ? missing('etcd') : undefined);
 }
