@@ -22,11 +22,14 @@ export function sustainedStage(options: BenchOptions): Stage<System> {
   return storeStage(options, [{ group: 'sustained', name: SUSTAINED, slices: 1, run }], { isQuiet: true });
 }
 
-/** Begins below the store's full speed, and lowers the rate until an attempt succeeds. */
+/** Begins above the store's full speed, and lowers the rate until an attempt succeeds. */
 async function highestRate(system: System, durationMs: number): Promise<Metrics> {
-  const full = await sendPuts(system.leaderPort, PUTS, { rate: Infinity, durationMs: FULL_SPEED_MS });
-  for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-    const rate = Number((((1000 * full.done) / full.elapsedMs) * STEP ** attempt).toPrecision(2));
+  const atFullSpeed = () => sendPuts(system.leaderPort, PUTS, { rate: Infinity, durationMs: FULL_SPEED_MS });
+  // The first seconds only warm up: a new member is slow until its code is compiled.
+  await atFullSpeed();
+  const full = await atFullSpeed();
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const rate = Number((((1000 * full.done) / full.elapsedMs) * STEP ** (attempt - 1)).toPrecision(2));
     await system.call('KV/Compact', 'Compaction', { revision: await system.revision(), physical: true });
     await rest(system.pids, system.flushMs);
     const slowPuts = new SlowPuts((rate * durationMs) / 1000 / 100);
