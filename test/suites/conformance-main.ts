@@ -1,6 +1,6 @@
 /** `npm run suite -- conformance`: Kubernetes' own conformance tests on `keel kube`, see test/suites/README.md. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { chmodSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -55,6 +55,13 @@ function runInOwnNetwork(): number | undefined {
   return spawnSync('unshare', [...unshare, ...up, ...again], { stdio: 'inherit', env }).status ?? 1;
 }
 
+/** Makes a temporary directory that pods can read whichever user they run as. */
+function makeReadableDirectory(): string {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-conformance-'));
+  chmodSync(dir, 0o755);
+  return dir;
+}
+
 async function main(): Promise<number> {
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   const fail = (text: string, status: number): number => {
@@ -67,7 +74,7 @@ async function main(): Promise<number> {
   } catch (error) {
     return fail(`${(error as Error).message}\n${USAGE}`, 2);
   }
-  const { skip, unmarked, programs, dir = mkdtempSync(join(tmpdir(), 'keel-conformance-')), help } = args.values;
+  const { skip, unmarked, programs, dir: namedDirectory, help } = args.values;
   if (help) {
     say(USAGE);
     return 0;
@@ -81,6 +88,7 @@ async function main(): Promise<number> {
     say('the system allows no network of its own: ports and addresses are those of the machine');
   }
 
+  const dir = namedDirectory ?? makeReadableDirectory();
   const groups = args.positionals.length > 0 ? args.positionals : GROUPS.map((group) => `sig-(${group})`);
   const summary: string[] = [];
   let failures = 0;

@@ -45,10 +45,12 @@ export function buildPrograms(folder: string, say: (line: string) => void): stri
   const build = wanted.map(([name, path]) =>
     name.endsWith('.test') ? ['test', '-vet=off', '-c', '-o', name, path] : ['build', '-o', name, path],
   );
+  // `npm run tools` builds Kubernetes without cgo too, so Go finds most packages in its cache.
+  const env = { ...process.env, CGO_ENABLED: '0' };
   // Some packages that nothing here needs are in no module: -e goes on without them.
   for (const args of [['mod', 'tidy', '-e'], ...build]) {
     say(`go ${args.join(' ')}`);
-    const { status, error, stderr } = spawnSync(go, args, { cwd: folder, encoding: 'utf8' });
+    const { status, error, stderr } = spawnSync(go, args, { cwd: folder, env, encoding: 'utf8' });
     if (status !== 0) return `go ${args.join(' ')}: ${error?.message ?? stderr.split('\n').slice(-10).join('\n')}`;
   }
   return undefined;

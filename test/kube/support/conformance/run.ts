@@ -60,7 +60,12 @@ function writeImages(dir: string, programs: string): string {
   const bin = join(dir, 'bin');
   const { status, stderr } = spawnSync(process.execPath, [KEEL_PROGRAM, 'envtest', bin], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`keel envtest ${bin}: ${stderr}`);
-  const agnhost = join(programs, 'agnhost');
+  // Some pods run as other users, who may not read the home directory in which these programs were built.
+  const copyOf = (name: string): string => {
+    copyFileSync(join(programs, name), join(dir, `${name}-program`));
+    return join(dir, `${name}-program`);
+  };
+  const agnhost = copyOf('agnhost');
   const web = site('/usr/share/nginx/html', 'index.html', 'ok');
   const file = join(dir, 'images.json');
   const tests = 'registry.k8s.io/e2e-test-images';
@@ -87,7 +92,7 @@ function writeImages(dir: string, programs: string): string {
     [`${tests}/glibc-dns-testing`]: { entrypoint: [agnhost], cmd: ['pause'] },
     [`${tests}/nginx`]: web,
     [`${tests}/nonewprivs`]: { cmd: [escalating] },
-    [`${tests}/sample-apiserver`]: { entrypoint: [join(programs, 'sample-apiserver')] },
+    [`${tests}/sample-apiserver`]: { entrypoint: [copyOf('sample-apiserver')] },
   };
   writeFileSync(file, JSON.stringify(images));
   return file;
