@@ -214,6 +214,23 @@ test('the trick level-fd keeps LevelDB in its own directory when another takes i
   expect(await onAndOff('level-fd', program)).toEqual(['false', 'true']);
 });
 
+test('a store opens with and without the trick level-fd where /proc cannot be read', onLinux, async () => {
+  const program = `import fs from 'node:fs';
+     import { syncBuiltinESMExports } from 'node:module';
+     import { promisify } from 'node:util';
+     import { RealEnv } from ${built('dist/base/env/real-env.js')};
+     for (const name of ['openSync', 'statSync']) {
+       const real = fs[name];
+       fs[name] = (path, ...rest) => real(String(path).replace(/^.proc/, '/absent'), ...rest);
+     }
+     syncBuiltinESMExports();
+     const { stores } = new RealEnv({ guardsPaths: true });
+     const store = await promisify(stores.open).call(stores, process.cwd() + '/db', { create: true });
+     await new Promise((done) => store.close(done));
+     console.log('opened');`;
+  expect(await onAndOff('level-fd', program)).toEqual(['opened', 'opened']);
+});
+
 test("the trick own-dns does without dns.lookup in Keel's programs, but not in a pod of keel kube", async () => {
   const program = `import dns from 'node:dns';
      import { Names } from ${built('dist/base/dns/name-lookup.js')};

@@ -16,7 +16,11 @@ export class OpenFolder {
   /** A path that leads to this directory wherever it is moved, until `close`. It is null on a system without Linux's /proc. */
   get lastingPath(): string | null {
     const path = `/proc/self/fd/${this.#fd}`;
-    return process.platform === 'linux' && fs.existsSync(`${path}/.`) ? path : null;
+    try {
+      return process.platform === 'linux' && fs.statSync(path).ino === fs.fstatSync(this.#fd).ino ? path : null;
+    } catch {
+      return null;
+    }
   }
 
   sync(cb: IoCallback): void {
