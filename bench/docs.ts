@@ -49,7 +49,7 @@ ${comparisons(main)}
 
 ${comparisons(worse)}
 
-Some large requests, such as sorted lists, take two to four times etcd's CPU time, mostly under a small memory budget.
+Some large requests, such as sorted lists, take two to nine times etcd's CPU time.
 The repository's \`test/suites/README.md\` lists the known cases.
 
 ## Other results
