@@ -121,6 +121,7 @@ export function inLease(r: Core): boolean {
 export function handleVote(r: Core, m: Message): void {
   const isPre = m.kind === MessageKind.PreVote;
   // Rule 2: grant the vote if no other candidate has it, and the candidate's log is at least as up to date as ours.
+  // As in etcd, a member that knows the leader of this term gives no new vote either, since the election is over.
   const isFree = r.vote === m.from || (r.vote === NONE && r.leader === NONE) || (isPre && m.term > r.term);
   const grant = isFree && !r.lostEntries.withholdsVote && r.log.isUpToDate(m.index, m.logTerm);
   r.trace?.(describeVote(r, m, { grant, isFree }));
@@ -144,5 +145,6 @@ function describeVote(r: Core, m: Message, { grant, isFree }: { grant: boolean; 
   const vote = `${name(m.from)} the ${m.kind === MessageKind.PreVote ? 'pre-vote' : 'vote'} for term ${m.term}`;
   if (grant) return `grants ${vote}`;
   if (r.lostEntries.withholdsVote) return `refuses ${vote}: our vote is withheld`;
-  return `refuses ${vote}: ${isFree ? 'our log is better' : 'our vote is given'}`;
+  if (isFree) return `refuses ${vote}: our log is better`;
+  return `refuses ${vote}: ${r.vote === NONE ? `${name(r.leader)} leads` : 'our vote is given'}`;
 }
