@@ -6,7 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/programs/binaries.js';
 import { whyLeftOut } from './etcd/left-out.js';
 import type { Outcome } from './etcd/outcomes.js';
-import { readOutcomes } from './etcd/outcomes.js';
+import { outcomeOf, readOutcomes } from './etcd/outcomes.js';
 import type { Suite } from './etcd/programs.js';
 import { buildSuite, RELEASE, SUITES } from './etcd/programs.js';
 import { suiteArgs } from './suite-args.js';
@@ -74,9 +74,9 @@ function runTest(suite: Suite, program: string, test: string, subtests: readonly
   });
   closeSync(output);
   rmSync(cwd, { recursive: true, force: true });
-  const outcomes = readOutcomes(readFileSync(log, 'utf8'));
-  if (status !== 0 && count(outcomes, 'failed') === 0)
-    outcomes.push({ name: test, result: 'failed', reason: undefined });
+  const text = readFileSync(log, 'utf8');
+  const outcomes = readOutcomes(text);
+  if (status !== 0 && count(outcomes, 'failed') === 0) outcomes.push(outcomeOf(test, 'failed', text));
   return outcomes;
 }
 

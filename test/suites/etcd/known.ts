@@ -24,7 +24,13 @@ export const KNOWN: readonly (readonly ['failed' | 'skipped', RegExp, string, st
 
   // The rest is of the package e2e.
   ['failed', /UsingV3Discovery_/, 'uses no discovery service', 'Keel has no discovery service'],
-  ['failed', /^Test(ClusterVersion|EtcdUnixPeers)\b/, 'by TCP only', "Keel's peers use no Unix sockets"],
+  ['failed', /^TestClusterVersion\b/, 'by TCP only', "Keel's peers use no Unix sockets"],
+  [
+    'failed',
+    /^TestEtcdUnixPeers$/,
+    'PASS\nUnexpected goroutines running',
+    "passes, but does not wait for the member's exit, so the check for leaked goroutines fails. It does so on etcd too",
+  ],
   [
     'failed',
     /^TestInPlaceRecovery$/,

@@ -28,9 +28,13 @@ export function readOutcomes(log: string): Outcome[] {
   return [...tests].flatMap(([name, { result, output }]) => {
     const below = [...tests].filter(([other]) => other.startsWith(`${name}/`)).map(([, test]) => test.result);
     if (below.length > 0 && (result !== 'failed' || below.includes('failed'))) return [];
-    const known = KNOWN.find(
-      ([expected, names, text]) => expected === result && names.test(name) && output.includes(text),
-    );
-    return { name, result, reason: known?.[3] };
+    return outcomeOf(name, result, output);
   });
+}
+
+export function outcomeOf(name: string, result: Outcome['result'], output: string): Outcome {
+  const known = KNOWN.find(
+    ([expected, names, text]) => expected === result && names.test(name) && output.includes(text),
+  );
+  return { name, result, reason: known?.[3] };
 }
