@@ -39,6 +39,8 @@ export const DEGRADED_FAULTS: Record<string, Fault> = {
   'leader-delay': {
     title: "the leader's packets take 50 ms longer each way",
     elects: true,
+    // The usual load is 16 kB per second. That much can hide a constant delay, as the manual says.
+    writesPerSecond: 10,
     async run(scene) {
       await scene.network.delay(hostOf(scene.leader), 50);
       return measurePuts(scene, scene.sound);
