@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import type { OnDamage } from './manifest.js';
 import { Varints, verified } from './manifest.js';
 import { unsnappy } from './snappy.js';
@@ -85,8 +85,10 @@ export class TableFile {
   #read(at: number, bytes: number): Buffer {
     const fd = openSync(this.#path, 'r');
     try {
-      const buf = Buffer.allocUnsafe(bytes);
-      if (at < 0 || readSync(fd, buf, 0, bytes, at) < bytes) throw new Error('the file is too short');
+      // A footer has no checksum, so a damaged one can ask for gigabytes.
+      const isInside = at >= 0 && at + bytes <= fstatSync(fd).size;
+      const buf = isInside ? Buffer.allocUnsafe(bytes) : null;
+      if (buf === null || readSync(fd, buf, 0, bytes, at) < bytes) throw new Error('the file is too short');
       return buf;
     } finally {
       closeSync(fd);

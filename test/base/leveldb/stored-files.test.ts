@@ -1,9 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
 import { LevelFiles } from '../../../src/base/leveldb/stored-files.js';
+import { TableFile } from '../../../src/base/leveldb/table-file.js';
+import { FOOTER_BYTES } from '../../../src/base/leveldb/tables.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import { defaultSeed, TESTS_ALL } from '../../support/vitest/slow.js';
 
@@ -31,4 +33,15 @@ test('the files of a LevelDB store read as LevelDB reads them, after random writ
       [...rows].map(([key, value]) => `${key} ${value!.length} ${value!.subarray(0, 10)}`);
     expect(text(new LevelFiles(dir).rows(gte!, lt!))).toEqual(text(expected));
   }
+});
+
+test('a damaged footer that names a huge block is reported, and no memory is reserved for that block', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-level-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const path = join(dir, '000005.ldb');
+  // The last varint gives the index a length of 1 GiB.
+  writeFileSync(path, Buffer.concat([Buffer.of(0, 0, 0, 0x80, 0x80, 0x80, 0x80, 4)], FOOTER_BYTES));
+  const before = process.memoryUsage().arrayBuffers;
+  expect(() => new TableFile(path)).toThrow(`${path} at byte 0: the file is too short`);
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(1 << 20);
 });
