@@ -38,7 +38,8 @@ protectKernelDefaults: true
 makeIPTablesUtilChains: false
 volumePluginDir: /var/lib/kubelet/volume-plugins
 imageGCHighThresholdPercent: 100
-evictionHard: { memory.available: 1Mi }`;
+# A drop-in keeps the defaults that it does not name. Those are percentages, which a large disk can miss with 30 GB free.
+evictionHard: { memory.available: 1Mi, nodefs.available: 1Mi, imagefs.available: 1Mi }`;
 
 /** The kubelet's unit of systemd: it waits for the files of `kubeadm join`. */
 const KUBELET_UNIT = `until [ -s /var/lib/kubelet/kubeadm-flags.env ]; do sleep 0.2; done
