@@ -146,5 +146,6 @@ function describeVote(r: Core, m: Message, { grant, isFree }: { grant: boolean; 
   if (grant) return `grants ${vote}`;
   if (r.lostEntries.withholdsVote) return `refuses ${vote}: our vote is withheld`;
   if (isFree) return `refuses ${vote}: our log is better`;
-  return `refuses ${vote}: ${r.vote === NONE ? `${name(r.leader)} leads` : 'our vote is given'}`;
+  if (r.vote === NONE) return `refuses ${vote}: ${name(r.leader)} leads`;
+  return `refuses ${vote}: our vote is given`;
 }
