@@ -83,6 +83,7 @@ const TOOLS = {
   'keel-0.8.0': { version: '478d8138', install: buildRelease },
   'keel-0.9.0': { version: '44ad0991', install: buildRelease },
   'keel-0.10.0': { version: '2965f53a', install: buildRelease },
+  'keel-0.11.0': { version: 'e7c8cc20', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-node': { version: KUBERNETES.version, install: buildNodePrograms, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
