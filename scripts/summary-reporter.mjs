@@ -1,9 +1,9 @@
 /**
  * Vitest's default reporter, with three changes. Tests of another tier are left out, not called skipped. The result goes to
  * the file KEEL_TEST_SUMMARY, where a file that cannot be loaded and an error outside of any test count as failed. In a
- * pipe or a log of CI, long silences are filled with what runs.
+ * pipe or a log of CI, long silences are filled with what runs. If KEEL_TEST_PASSED names a file, the passed tests are added to it.
  */
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { DefaultReporter } from 'vitest/node';
 import { isTimeout } from './timeouts.mjs';
 
@@ -56,12 +56,14 @@ export default class SummaryReporter extends DefaultReporter {
     super.onTestRunEnd(modules, unhandledErrors, reason);
     const summary = { errors: unhandledErrors.length, files: modules.map(resultOf) };
     writeFileSync(process.env.KEEL_TEST_SUMMARY, JSON.stringify(summary));
+    const passed = summary.files.flatMap((file) => file.passed.map((name) => `${name}\n`));
+    if (process.env.KEEL_TEST_PASSED) appendFileSync(process.env.KEEL_TEST_PASSED, passed.join(''));
   }
 }
 
 function resultOf(module) {
   const file = module.relativeModuleId;
-  const result = { file, passed: 0, failed: [], skipped: [] };
+  const result = { file, passed: [], failed: [], skipped: [] };
   const fail = (name, error, tests) => {
     const reason = String(error.message).split('\n')[0].slice(0, REASON_LENGTH);
     const needsOutsideProgram = tests.length > 0 && tests.every((test) => test.meta().needsOutsideProgram);
@@ -71,7 +73,7 @@ function resultOf(module) {
     if (!isInTier(test.task)) continue;
     const { state, note, errors } = test.result();
     const name = `${file} > ${test.fullName}`;
-    if (state === 'passed') result.passed++;
+    if (state === 'passed') result.passed.push(name);
     else if (state === 'failed') fail(name, errors[0] ?? {}, [test]);
     else {
       const why = note ?? test.meta().skipReason ?? (state === 'pending' ? 'the run was cut short' : 'no reason given');

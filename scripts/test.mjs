@@ -103,7 +103,7 @@ async function repeatTimeouts(run) {
 
 /** Prints each skipped test, each failed one, and the counts. @returns whether the run is good */
 function report({ errors, files }, leftBehind) {
-  const passed = files.reduce((sum, file) => sum + file.passed, 0);
+  const passed = files.reduce((sum, file) => sum + file.passed.length, 0);
   const skipped = files.flatMap((file) => file.skipped);
   const failures = [
     ...files.flatMap((file) => file.failed),

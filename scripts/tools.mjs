@@ -84,6 +84,8 @@ const TOOLS = {
   'keel-0.9.0': { version: '44ad0991', install: buildRelease },
   'keel-0.10.0': { version: '2965f53a', install: buildRelease },
   'keel-0.11.0': { version: 'e7c8cc20', install: buildRelease },
+  chromium: { version: 'system', install: fromSystem('chromium', ['chromium']) },
+  cc: { version: 'system', install: fromSystem('cc', ['gcc', 'libc6-dev']) },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-node': { version: KUBERNETES.version, install: buildNodePrograms, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
@@ -116,7 +118,7 @@ if (unknown !== undefined) {
   process.exit(2);
 }
 
-const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
+const system = args.includes('--system') ? attempt('system packages', () => aptInstall(SYSTEM_PACKAGES)) : undefined;
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
 const wanted = named.length > 0 ? named : usual;
 // Go's builds, the builds of Keel's releases and the downloads run side by side, so that no core waits for the network.
@@ -149,7 +151,9 @@ async function install(name) {
   const tool = TOOLS[name];
   const dir = join(CACHE, name);
   const stamp = join(dir, 'VERSION');
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === tool.version) return;
+  // The cache can outlive the system's packages.
+  const isCached = tool.version !== 'system' && existsSync(stamp) && readFileSync(stamp, 'utf8') === tool.version;
+  if (isCached) return;
   say(`installing ${name} (${tool.version}) into ${dir} ...`);
   rmSync(dir, { recursive: true, force: true });
   mkdirSync(CACHE, { recursive: true });
@@ -168,6 +172,15 @@ function fromConda(...packages) {
     if (conda === undefined) throw new Error('it comes from conda-forge: put micromamba, mamba or conda on PATH');
     const specs = packages.map((name) => `${name}=${version}`);
     return run(conda, ['create', '-q', '-y', '-p', dir, '--override-channels', '-c', 'conda-forge', ...specs]);
+  };
+}
+
+/** Takes the program from PATH, and installs Debian's packages only if it is missing there. */
+function fromSystem(program, packages) {
+  return async (dir) => {
+    await system;
+    if (!isOnPath(program)) await aptInstall(packages);
+    mkdirSync(dir);
   };
 }
 
@@ -381,10 +394,10 @@ async function buildWithGo(dir, version, modules, programs, { replaces = [], ldf
   }
 }
 
-async function installSystemPackages() {
-  if (!isOnPath('apt-get')) throw new Error(`no apt-get here: install ${SYSTEM_PACKAGES.join(', ')} by hand`);
+async function aptInstall(packages) {
+  if (!isOnPath('apt-get')) throw new Error(`no apt-get here: install ${packages.join(', ')} by hand`);
   const absent = [];
-  for (const name of SYSTEM_PACKAGES) {
+  for (const name of packages) {
     const status = await run('dpkg-query', ['-W', '-f', `\${db:Status-Status}`, name]).catch(() => undefined);
     if (status?.stdout !== 'installed') absent.push(name);
   }

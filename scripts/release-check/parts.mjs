@@ -63,6 +63,12 @@ const SUITES = [
     steps: ['npm run sim:mutants', suite('planted'), suite('user-programs')],
   },
   {
+    name: 'gate-bugs',
+    about: 'the gate fails for each bug that is planted in code that no simulator runs',
+    tools: 'chromium cc etcd-3.5 etcd-3.7 kubectl',
+    steps: [suite('gate-bugs')],
+  },
+  {
     name: 'corpus',
     about: 'keel/sim tests ordinary services on Node 20 and 24, beside its earlier releases',
     tools: 'service-libraries node-26 keel-0.9.0 keel-0.10.0',
