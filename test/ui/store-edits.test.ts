@@ -35,6 +35,47 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test('an edit keeps the lease of a key, and the bytes of a binary value', async () => {
+    const { id } = await member.client.lease.grant(3600);
+    await member.client.put('leased', Buffer.from('00ff', 'hex'), { lease: id });
+    const page = await open('#key=leased');
+    await button(page, 'Edit').click();
+    for (const key of ['Control+End', 'c', '3']) await page.locator('textarea').press(key);
+    await button(page, 'Save').click();
+    await button(page, 'Edit').waitFor();
+    expect((await member.client.get('leased')).kvs).toMatchObject([{ value: Buffer.from('00ffc3', 'hex'), lease: id }]);
+    await page.close();
+  });
+
+  test('a new key does not replace a key that exists', async () => {
+    const page = await open();
+    await button(page, 'New key').click();
+    await page.locator('[name=key]').fill('a');
+    await button(page, 'Create').click();
+    await page.getByText('There is a key of this name already').waitFor();
+    expect(await stored('a')).toBe('value of a');
+    await page.close();
+  });
+
+  test('a delete removes only its own key, and nothing if the key changes during the question', async () => {
+    for (const key of ['old', 'old/child']) await member.client.put(key, 'seen');
+    const page = await open('#key=old');
+    const question = page.getByRole('dialog');
+    await button(page, 'Delete').click();
+    await member.client.put('old', 'theirs');
+    await page.locator('pre', { hasText: 'theirs' }).waitFor();
+    await question.getByRole('button', { name: 'Delete' }).click();
+    await question.getByText('Nothing was deleted').waitFor();
+    expect(await stored('old')).toBe('theirs');
+
+    await question.getByRole('button', { name: 'Close' }).click();
+    await button(page, 'Delete').click();
+    await question.getByRole('button', { name: 'Delete' }).click();
+    await page.getByText('There is no such key now').waitFor();
+    expect((await member.client.get('old', { prefix: true })).kvs.map(({ key }) => String(key))).toEqual(['old/child']);
+    await page.close();
+  });
+
   test('broken JSON is saved over valid JSON only after a question', async () => {
     await member.client.put('settings', '{"a": 1}');
     const page = await browser.open(`${member.endpoint}/#key=settings`);

@@ -22,7 +22,8 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
   /** Held here, so that the editor stays when others change or delete the key. */
   const [inEditor, setInEditor] = useState<Entry | null>(null);
   const isEditing = inEditor !== null;
-  const [isDeleting, setDeleting] = useState(false);
+  /** The watch keeps `newest` current, so the guard of a delete stays with the version about which the user was asked. */
+  const [toDelete, setToDelete] = useState<Entry | null>(null);
   const [toPutBack, setToPutBack] = useState<Entry | null>(null);
   const [error, setError] = useState('');
 
@@ -59,7 +60,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
             <button type="button" onClick={() => setInEditor(older ?? newest)}>
               {older === null ? 'Edit' : 'Edit this one'}
             </button>
-            <button type="button" onClick={() => setDeleting(true)}>
+            <button type="button" onClick={() => setToDelete(newest)}>
               Delete
             </button>
           </>
@@ -123,12 +124,12 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           }}
         />
       )}
-      {isDeleting && newest && (
+      {toDelete && (
         <DeleteQuestion
           name={name}
-          onDelete={() => writeKey(name, null, newest)}
+          onDelete={() => writeKey(name, null, toDelete)}
           onEnd={() => {
-            setDeleting(false);
+            setToDelete(null);
             load();
           }}
         />
