@@ -2,8 +2,8 @@
 export type ByteSource = (done: (err: Error | null, bytes: Buffer | null) => void) => void;
 
 /**
- * Compresses and encrypts the files of a backup as streams. A source may reuse its buffer from its next call on, and its errors
- * come out unchanged. A stream that nobody reads any more needs no closing.
+ * Compresses and encrypts the files of a backup as streams. The source of `pack` may reuse its buffer from its next call on, but
+ * that of `unpack` may not. A source's errors come out unchanged. A stream that nobody reads any more needs no closing.
  */
 export interface Packer {
   /** @param recipients public keys in the age format; without any, the bytes are only compressed */
