@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { ctl, useMembers } from '../store/embed/members.js';
 import { runKeelctl } from '../support/programs/ctl.js';
-import { until } from '../support/time/until.js';
+import { until, untilPasses } from '../support/time/until.js';
 
 const { start } = useMembers();
 
@@ -50,6 +50,38 @@ test.each([
     `Warning: the destination has 3 keys that the source lacks, which make-mirror does not delete: ${list}\n`,
   );
   for (const key of extra) expect((await to.client.get(key)).count).toBe(1);
+});
+
+test('a mirror copies the keys of its prefix, and follows their puts, deletes and transactions', async () => {
+  const keys = Array.from({ length: 1001 }, (_, i) => `app/${i}`);
+  const from = await store('from', [...keys, 'app', 'app0']);
+  const to = await store('to', []);
+  await from.client.put(Buffer.from('app/\xff\0', 'latin1'), Buffer.from([0, 0xc3, 0xff]));
+  const contentsOf = async ({ client }: Store, prefix: string) => {
+    const { kvs } = await client.get(prefix, { prefix: true });
+    return kvs.map(({ key, value }) => `${key.toString('latin1', prefix.length)}=${value.toString('hex')}`);
+  };
+  const mirrored = () =>
+    untilPasses(async () => expect(await contentsOf(to, 'copy/')).toEqual(await contentsOf(from, 'app/')), {
+      interval: 200,
+    });
+  const change = async () => {
+    // The first change comes while the initial copy is under way.
+    await until(async () => (await to.client.get('copy/0')).count === 1);
+    await from.client.put('app/0', 'changed');
+    await mirrored();
+    await from.client.delete('app/1');
+    await from.client.put('app0', 'outside');
+    await from.client.txn({ success: [Op.put('app/pair-a', ''), Op.delete('app/2'), Op.put('app/pair-b', '')] });
+    await mirrored();
+  };
+  const interrupt = change();
+  const args = ['--endpoints', from.endpoint, 'make-mirror', '--prefix=app/', '--dest-prefix=copy/', to.endpoint];
+  await Promise.all([runKeelctl({ args, interrupt }), interrupt]);
+
+  expect(await contentsOf(to, '')).toHaveLength((await contentsOf(from, 'app/')).length);
+  const [a, b] = (await to.client.get('copy/pair-', { prefix: true })).kvs;
+  expect(a!.modRevision).toBe(b!.modRevision);
 });
 
 test('a mirror counts such keys over many pages, and names only the first ten', async () => {

@@ -51,6 +51,27 @@ describeStores('undo', (kind) => {
     expect(readdirSync(join(store.cluster.dir, 'keelctl'))).toEqual([]);
   });
 
+  test.each(['revision', 'state'])('of a %s keeps what others write between its plan and its writes', async (form) => {
+    const prefix = `/race-${form}/`;
+    const key = (name: string): string => prefix + name;
+    for (const name of ['changed', 'changed-and-deleted', 'deleted']) await store.put(key(name), 'old');
+    const good = await store.put(key('undisturbed'), 'old');
+    const puts = ['changed', 'changed-and-deleted', 'created', 'undisturbed'].map((name) => Op.put(key(name), 'bad'));
+    await store.client.txn({ success: [...puts, Op.delete(key('deleted'))] });
+    const onPrompt = async () => {
+      for (const name of ['changed', 'created', 'deleted']) await store.put(key(name), 'theirs');
+      await store.client.delete(key('changed-and-deleted'));
+    };
+    const line = form === 'revision' ? `undo ${good + 1}` : `undo ${prefix} --prefix --to ${good} --delete-newer`;
+    expect(await store.ctl(line, { stdin: 'y\n', onPrompt })).toMatchObject(failure('4 keys left alone'));
+    expect(await store.values(prefix)).toEqual({
+      [key('changed')]: 'theirs',
+      [key('created')]: 'theirs',
+      [key('deleted')]: 'theirs',
+      [key('undisturbed')]: 'old',
+    });
+  });
+
   test('does not bring back a key that was created and deleted again, before or after the plan', async () => {
     for (const name of 'abc') await store.put(`/gone/${name}`, 'old');
     const revision = await store.deletePrefix('/gone/');

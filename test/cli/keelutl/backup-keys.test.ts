@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { brotliDecompressSync } from 'node:zlib';
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
@@ -83,6 +83,23 @@ describe('keelutl backup restore-keys', () => {
     expect(await stateOf('a')).toEqual(['a/changed=new', 'a/deleted=old', 'a/new=new', 'a/same=old']);
     await restore(...flags, '--overwrite');
     expect(await stateOf('a')).toEqual(['a/changed=old', 'a/deleted=old', 'a/new=new', 'a/same=old']);
+  });
+
+  test('keeps a key that somebody creates just before the key would come back', async () => {
+    await client.put('raced', 'old');
+    const flags = await present('raced');
+    await client.delete('raced');
+    const { txn } = KeelClient.prototype;
+    const spy = vi.spyOn(KeelClient.prototype, 'txn').mockImplementationOnce(async function (
+      this: KeelClient,
+      ...args
+    ) {
+      await client.put('raced', 'theirs');
+      return txn.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+    expect((await restore(...flags)).out).toContain('differs raced');
+    expect(await stateOf('raced')).toEqual(['raced=theirs']);
   });
 
   test('gives a missing key its lease, and leaves a key that exists on its own lease', async () => {

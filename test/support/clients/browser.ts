@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { chromium } from 'playwright-core';
 import { findProgram } from '../programs/binaries.js';
+import { PATIENCE_MS } from '../time/until.js';
 
 /** Keeps it from looking for updates and other services. */
 const QUIET = [
@@ -28,6 +29,7 @@ export class Browser {
   readonly #profile: string;
 
   private constructor(context: BrowserContext, profile: string) {
+    context.setDefaultTimeout(PATIENCE_MS);
     this.#context = context;
     this.#profile = profile;
   }

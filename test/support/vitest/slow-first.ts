@@ -14,6 +14,7 @@ const SLOWEST = [
   'faults/whole',
   'kube/node/process/network/pod-network',
   'e2e/backup',
+  'e2e/restore-at-start',
   'e2e/cut-off',
   'e2e/releases',
   'cli/history/undo',

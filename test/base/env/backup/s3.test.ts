@@ -18,9 +18,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, tes
 import { openS3 } from '../../../../src/base/env/backup/s3/index.js';
 import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../../src/base/util/interfaces/object-store.js';
 import { describeIsolated } from '../../../support/network/isolated.js';
+import { Cluster } from '../../../support/servers/cluster.js';
 import type { Seaweedfs } from '../../../support/servers/seaweedfs.js';
 import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../../support/servers/seaweedfs.js';
-import { untilPasses } from '../../../support/time/until.js';
+import { until, untilPasses } from '../../../support/time/until.js';
 import { needs } from '../../../support/vitest/tiers.js';
 
 const MIB = 1024 * 1024;
@@ -372,6 +373,19 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     await expect(store.put('a', Buffer.alloc(1))).rejects.toThrow('--backup-s3-sse');
     await expect(store.upload('b').write(Buffer.alloc(8 * MIB))).rejects.toThrow('AccessDenied');
     expect(asked).toEqual(Array(2).fill(['aws:kms', 'key']));
+  });
+
+  test('the flags for server-side encryption reach the uploads of a real member', async () => {
+    const asked: unknown[] = [];
+    const url = await serve(({ method, headers }, res) => {
+      if (method !== 'PUT') return void res.end('<ListBucketResult></ListBucketResult>');
+      asked.push([headers['x-amz-server-side-encryption'], headers['x-amz-server-side-encryption-aws-kms-key-id']]);
+      refuse(res, 403, 'AccessDenied');
+    });
+    const flags = [`--backup-url=s3://${BUCKET}/p`, '--backup-s3-sse=aws:kms', '--backup-s3-sse-kms-key-id=key'];
+    const cluster = await Cluster.start({ size: 1, flags, env: { ...server.env, AWS_ENDPOINT_URL: url } });
+    onTestFinished(() => cluster.dispose());
+    expect(await until(() => asked[0])).toEqual(['aws:kms', 'key']);
   });
 
   test('a credentials file that was replaced is read again', async () => {
