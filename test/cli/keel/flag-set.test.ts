@@ -258,3 +258,12 @@ test.each<[string[], Record<string, string>, boolean, number]>([
   const { member } = serverConfig(parse(['--adaptive-compaction', ...args], env));
   expect(member).toMatchObject({ compactNearQuota, autoCompactionRetention: hours * 3_600_000 });
 });
+
+test.each([
+  [[], undefined],
+  [['--allow-peer-tls-change'], true],
+  [['--allow-peer-tls-change=false'], false],
+])('with %j, a member gets --allow-peer-tls-change as %s', (args, expected) => {
+  const { member } = serverConfig(parse(['--members-file=members', '--stateful-set', ...args]));
+  expect(member.allowPeerTlsChange).toBe(expected);
+});

@@ -14,13 +14,11 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../src/base/wire/index.js';
-import type { Outcome } from '../../support/clients/raw-client.js';
-import { RawClient } from '../../support/clients/raw-client.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { compared, perm, put, putOp, txn } from '../auth/support/story.js';
 import { fakeMember, fakeRouter } from './support/fake.js';
-import type { TestMember } from './support/member.js';
-import { startTestMember } from './support/member.js';
+import type { Transport } from './support/transports.js';
+import { carries, GuardedMember, nameOf, TRANSPORTS } from './support/transports.js';
 
 type Who = 'anybody' | 'any user' | 'users with permission for the keys' | 'root';
 
@@ -91,19 +89,16 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Keel/Limit': ['root'],
 };
 
-const nameOf = ({ service, name }: Rpc) => `${service.slice(service.lastIndexOf('.') + 1)}/${name}`;
 const routes = [...fakeRouter(fakeMember()).router.routes];
 
-let member: TestMember;
-let caller: RawClient;
+let member: GuardedMember;
 beforeAll(async () => {
-  member = await startTestMember({ bcryptCost: 4 });
-  caller = new RawClient(member.endpoint);
+  member = await GuardedMember.start();
+  const caller = member.client;
   const must = async <Req>(rpc: Rpc<Req, any>, request: Partial<Req>) =>
     expect(await caller.ask(rpc, request), rpc.name).toMatchObject({ ok: true });
-  for (const id of [LEASE, 8n]) await must(Lease.LeaseGrant, { id, ttl: 600 });
+  await must(Lease.LeaseGrant, { id: LEASE, ttl: 600 });
   await must(KV.Put, put('x', { lease: LEASE }));
-  await must(KV.Put, put('y', { lease: 8n }));
   await must(Election.Campaign, { name: 'held', lease: LEASE });
   for (const name of ['root', 'guest', 'holder']) await must(Auth.UserAdd, { name, password: name });
   await must(Auth.RoleAdd, { name: 'all' });
@@ -113,25 +108,20 @@ beforeAll(async () => {
   await must(Auth.AuthEnable, {});
   for (const name of ['guest', 'holder']) expect(await caller.login(name, name)).toBe('OK');
 });
-afterAll(async () => {
-  caller?.close();
-  await member?.stop();
-});
+afterAll(() => member?.stop());
 
-/** Texts of a refusal. Observe ends without a reason. */
-const REFUSAL = /permission denied|user name is empty|invalid auth token|observe closed early/;
-
-async function isRefused(rpc: Rpc, request: object, user: string | null): Promise<boolean> {
-  const isStream = rpc.clientStreaming || rpc.serverStreaming;
-  const outcome: Outcome<any> = await (isStream ? caller.first(rpc, request, user) : caller.ask(rpc, request, user));
-  const text = outcome.ok ? (outcome.value.cancelReason ?? '') : outcome.text;
-  return REFUSAL.test(text);
+/** Takes back what an allowed request has done: it may have revoked a lease, or taken a lock for which the next would wait. */
+async function reset(): Promise<void> {
+  const { client } = member;
+  await client.ask(KV.DeleteRange, { key: 'lock/', rangeEnd: 'post0' }, 'holder');
+  await client.ask(Lease.LeaseGrant, { id: 8n, ttl: 600 }, 'holder');
+  expect(await client.ask(KV.Put, put('y', { lease: 8n }), 'holder')).toMatchObject({ ok: true });
 }
 
-async function observed(rpc: Rpc, request: object): Promise<Who> {
-  if (!(await isRefused(rpc, request, null))) return 'anybody';
-  if (!(await isRefused(rpc, request, 'guest'))) return 'any user';
-  return (await isRefused(rpc, request, 'holder')) ? 'root' : KEYS;
+async function observed(transport: Transport, rpc: Rpc, request: object): Promise<Who> {
+  if (!(await member.refuses(transport, rpc, request, null))) return 'anybody';
+  if (!(await member.refuses(transport, rpc, request, 'guest'))) return 'any user';
+  return (await member.refuses(transport, rpc, request, 'holder')) ? 'root' : KEYS;
 }
 
 const DECLARED: Readonly<Record<string, readonly Who[]>> = {
@@ -151,7 +141,10 @@ test.each(routes.map((route) => [nameOf(route.rpc), route] as const))(
   '%s accepts exactly the callers that its access rule names',
   async (name, route) => {
     const [who, request = {}] = RULES[name] ?? ['root'];
-    expect(await observed(route.rpc, request)).toBe(who);
+    for (const transport of TRANSPORTS.filter((one) => carries(one, route.rpc))) {
+      await reset();
+      expect(await observed(transport, route.rpc, request), transport).toBe(who);
+    }
     const { access } = route;
     if (OWN_TOO.includes(name)) expect(access).toBe('by-request');
     else expect(DECLARED[access]).toContain(who);

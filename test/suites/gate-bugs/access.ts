@@ -1,4 +1,97 @@
 /** Each of these bugs turns a protection off, or locks a rightful client out. */
 import type { GateBug } from './bug.js';
 
-export const ACCESS_BUGS: readonly GateBug[] = [];
+const SERVER = 'test/e2e/protections/server.test.ts';
+
+export const ACCESS_BUGS: readonly GateBug[] = [
+  {
+    name: 'watch-without-range',
+    effect: 'The reader of one key watches a whole prefix.',
+    file: 'src/store/rpc/services/watch.ts',
+    from: 'guard.toRead(key, request.rangeEnd,',
+    to: "guard.toRead(key, '',",
+    test: 'test/store/rpc/key-permissions.test.ts',
+    title: 'a watch needs the permission',
+  },
+  {
+    name: 'clients-read-peer-crl',
+    effect: 'A revoked client is served.',
+    file: 'src/cli/keel/server/tls-config.ts',
+    from: "crlFile: text('client-crl-file')",
+    to: "crlFile: text('peer-crl-file')",
+    test: SERVER,
+    title: 'each reject only the certificates on their own list',
+  },
+  {
+    name: 'dialer-keeps-first-crl',
+    effect: 'A member keeps sending its log to a peer that was revoked after the start.',
+    file: 'src/base/env/tls/dialer.ts',
+    from: '[this.#options.refresh(), this.#revoked.refresh()]',
+    to: '[this.#options.refresh()]',
+    test: SERVER,
+    title: 'uses a changed certificate, CA and CRL',
+  },
+  {
+    name: 'hmac-of-other-length',
+    effect: 'A token with an empty signature is accepted.',
+    file: 'src/base/env/auth/token-signer.ts',
+    from: 'expected.length === signature.length && timingSafeEqual(expected, signature)',
+    to: 'expected.length !== signature.length || timingSafeEqual(expected, signature)',
+    test: 'test/store/auth/member.test.ts',
+    title: 'HS512 tokens are issued',
+  },
+  {
+    name: 'log-readable-by-all',
+    effect: "Every user of the machine can read a member's log, with the names of its keys.",
+    file: 'src/base/env/logs/json-logger.ts',
+    from: "openSync(path, 'a', 0o600)",
+    to: "openSync(path, 'a')",
+    test: 'test/e2e/protections/secrets.test.ts',
+    title: 'keeps its data, keys, logs',
+  },
+  {
+    name: 'ca-file-adds-to-system',
+    effect: 'A certificate of any public CA gets in beside those of the trusted CA file.',
+    file: 'src/base/pki/authorities.ts',
+    from: 'return new Trust(String(ca));',
+    to: "return new Trust([ca, ...systemAuthorities()].join('\\n'));",
+    test: SERVER,
+    title: 'each admit only the certificates of their own CA',
+  },
+  {
+    name: 'metrics-port-asks-no-certificate',
+    effect: 'Anybody can read the metrics and the profiles of a member that requires certificates.',
+    file: 'src/store/embed/listeners.ts',
+    from: 'clientTls(tls, serves, url, log) : null',
+    to: "clientTls(serves === 'metrics' ? { ...tls, trustedCaFile: '' } : tls, serves, url, log) : null",
+    test: SERVER,
+    title: 'each admit only the certificates of their own CA',
+  },
+  {
+    name: 'metrics-port-serves-api',
+    effect: 'The open metrics port lets anybody read and write keys.',
+    file: 'src/store/gateway/metrics-site.ts',
+    from: '|debug\\/.*)$/',
+    to: '|debug\\/.*|v3beta\\/.*)$/',
+    test: SERVER,
+    title: 'the metrics port serves the status pages',
+  },
+  {
+    name: 'skip-verify-when-present',
+    effect: 'keelctl sends its password to any server.',
+    file: 'src/client/transport/tls.ts',
+    from: 'options.insecureSkipVerify === true',
+    to: 'options.insecureSkipVerify !== undefined',
+    test: 'test/e2e/protections/clients.test.ts',
+    title: 'with --cacert sends its request only',
+  },
+  {
+    name: 'node-mode-allows-all',
+    effect: 'With --authorization-mode=Node,RBAC, every user of keel kube may do everything.',
+    file: 'src/cli/keel/kube.ts',
+    from: "modes.includes('AlwaysAllow') ? 'AlwaysAllow' : 'RBAC'",
+    to: "modes[0] === 'RBAC' ? 'RBAC' : 'AlwaysAllow'",
+    test: 'test/e2e/protections/kube.test.ts',
+    title: 'admit their users, who need a role',
+  },
+];
