@@ -1,8 +1,19 @@
 // @module-tag extended
-/** The programs and an embedded member, whose working directory is deleted before or after their start. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+/** The programs and an embedded member, whose working directory is deleted or renamed. */
+import { spawnSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -13,6 +24,7 @@ import { MemberProcess } from '../support/servers/member-process.js';
 import { until } from '../support/time/until.js';
 import { Authority } from '../support/tls/certificates.js';
 import { needsSystem } from '../support/vitest/systems.js';
+import { skipFor } from '../support/vitest/tiers.js';
 
 let dir: string;
 let member: MemberProcess | undefined;
@@ -56,6 +68,43 @@ function nameInCertificate(port: number): Promise<unknown> {
     }).on('error', reject);
   });
 }
+
+describe('a member with a relative data directory', needsSystem('linux'), () => {
+  test('goes on when its working directory is renamed, and still notices when its data is moved', async () => {
+    const port = await start(false, 'http', '--data-dir=data');
+    const put = (value: string) =>
+      runKeelctl({ args: [`--endpoints=127.0.0.1:${port}`, '--command-timeout=60s', 'put', 'key', value] });
+    renameSync(`${dir}/release`, `${dir}/renamed`);
+    // The member compares its paths within this time.
+    await sleep(2000);
+    expect(await put('x'.repeat(5000))).toMatchObject({ code: 0 });
+    expect(member!.log()).not.toContain('has lost its data directory');
+    expect(existsSync(`${dir}/release`)).toBe(false);
+
+    renameSync(`${dir}/renamed/data`, `${dir}/renamed/aside`);
+    await until(() => member!.log().includes('has lost its data directory'));
+    renameSync(`${dir}/renamed/aside`, `${dir}/renamed/data`);
+    await until(async () => (await put('again')).code === 0);
+  });
+});
+
+const canHideProc = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', 'none', '/proc']).status === 0;
+const withoutProc = skipFor(!canHideProc && 'it needs a mount namespace of its own');
+
+test('a member starts without /proc, where Node does not know its own path', withoutProc, async () => {
+  const [port, peer] = await freePorts(2);
+  const url = `http://127.0.0.1:${port}`;
+  const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
+  const flags = [...urls, `--listen-peer-urls=http://127.0.0.1:${peer}`, `--data-dir=${dir}/data`];
+  const script = 'mount -t tmpfs none /proc && PATH="$(dirname "$1"):$PATH" && shift && exec node "$@"';
+  const wrapper = ['unshare', '-rm', 'sh', '-c', script, '-'];
+  member = new MemberProcess({ kind: 'keel', name: 'm', flags, logFile: `${dir}/log`, wrapper });
+  member.start();
+  await member.ready();
+  expect(await runKeelctl({ args: [`--endpoints=${url}`, '--command-timeout=60s', 'put', 'k', 'v'] })).toMatchObject({
+    code: 0,
+  });
+});
 
 describe('without a working directory', needsSystem('linux'), () => {
   test.each(['before', 'after'])(

@@ -2,8 +2,8 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import type { Clock, Env, IoError, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
-import { ERR_PATH_LOST } from '../util/interfaces/env.js';
+import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/interfaces/env.js';
+import { PATH_LOST_TEXT } from '../util/interfaces/env.js';
 import type { Logger } from '../util/interfaces/log.js';
 import type { ObjectStore, ObjectStoreOptions } from '../util/interfaces/object-store.js';
 import type { Packer } from '../util/interfaces/packer.js';
@@ -24,7 +24,7 @@ import { RealNet } from './real-net.js';
 export interface RealEnvOptions {
   /** Default: JSON lines to stderr. */
   readonly log?: Logger;
-  /** Handles an unrecoverable error. Default: logs it, also on stderr, and exits the process with 1. */
+  /** Handles an unrecoverable error. Default: logs it, also on stderr, and exits the process with 1, unless a path is lost. */
   readonly fatal?: (err: Error) => void;
   readonly level?: Partial<LevelOptions>;
   /** Default: whether KEEL_TEST_LOSSY_DISK is 1. */
@@ -81,6 +81,8 @@ export class RealEnv implements Env {
   readonly net = new RealNet();
   readonly packer: Packer = realPacker;
   readonly log: Logger;
+  /** Called after a lost path, unless the options have a `fatal`. */
+  onPathLost: () => void = () => {};
   readonly #fatal: (err: Error) => void;
 
   constructor(options: RealEnvOptions = {}) {
@@ -100,7 +102,7 @@ export class RealEnv implements Env {
       log.warn(
         'KEEL_TEST_LOSSY_DISK is set: this is a test, and a killed process loses what it has not synced; unset it',
       );
-    this.#fatal = options.fatal ?? ((err) => exitWith(err, log));
+    this.#fatal = options.fatal ?? ((err) => (err === this.disk.guard.loss ? this.#outlive(err) : exitWith(err, log)));
   }
 
   openObjects(url: string, options: ObjectStoreOptions = {}): ObjectStore {
@@ -109,9 +111,19 @@ export class RealEnv implements Env {
   }
 
   fatal(err: Error): void {
-    // A lost path often shows first as another error, such as a missing file. Only the loss is reported then, and only once.
-    const loss = this.disk.guard.checkAfter(err);
-    if (loss === null || err === loss) this.#fatal(err);
+    const { guard } = this.disk;
+    if (err === guard.loss) return this.#fatal(err);
+    // The errors of a halted member only follow from its halt.
+    if (guard.rejection !== null) return;
+    // A lost path often shows first as another error, such as a missing file. Only the loss is reported then.
+    guard.suspect(err);
+    guard.whenDecided(() => guard.loss === null && this.#fatal(err));
+  }
+
+  /** The process must not end for a lost path, since its supervisor would start an empty member there. The member has logged the loss. */
+  #outlive(loss: Error): void {
+    if (!reachesStderr(this.log)) tryToLog(stderrLogger(), PATH_LOST_TEXT, { error: loss.message });
+    this.onPathLost();
   }
 
   /** Ends the threads and timers, and releases reserved ports. The caller closes its files, stores and listeners before. */
@@ -120,28 +132,30 @@ export class RealEnv implements Env {
       this.#timers.clearAll();
       cb();
     };
-    this.#bcrypt.close(() => this.net.release(() => this.disk.stop(closed)));
+    this.disk.guard.whenDecided(() => this.#bcrypt.close(() => this.net.release(() => this.disk.stop(closed))));
   }
-}
-
-/** Returns the `fatal` of a server, which outlives a lost path. Its supervisor would otherwise start an empty member at that path. */
-export function exitUnlessPathIsLost(log: Logger): (err: Error) => void {
-  return (err) => {
-    if ((err as IoError).code !== ERR_PATH_LOST) exitWith(err, log);
-  };
 }
 
 /** Ends the process. The reason always reaches stderr, since a program's logger may drop it, buffer it, or throw. */
 function exitWith(err: Error, log: Logger): never {
-  // In a worker thread, process.stderr is asynchronous, and may lose its last lines.
-  const reachesStderr = isMainThread && log instanceof JsonLogger && log.writesToStderr('error');
-  const stderr = new JsonLogger({ outputs: [(line) => writeSync(2, line)] });
-  for (const logger of reachesStderr ? [log] : [stderr, log]) {
-    try {
-      logger.error('the member cannot go on; the process ends', { error: err.message, stack: err.stack });
-    } catch {
-      // The output may be on the disk that has failed. The process must end all the same.
-    }
-  }
+  for (const logger of reachesStderr(log) ? [log] : [stderrLogger(), log])
+    tryToLog(logger, 'the member cannot go on; the process ends', { error: err.message, stack: err.stack });
   process.exit(1);
+}
+
+function reachesStderr(log: Logger): boolean {
+  // In a worker thread, process.stderr is asynchronous, and may lose its last lines.
+  return isMainThread && log instanceof JsonLogger && log.writesToStderr('error');
+}
+
+function stderrLogger(): Logger {
+  return new JsonLogger({ outputs: [(line) => writeSync(2, line)] });
+}
+
+function tryToLog(log: Logger, ...line: Parameters<Logger['error']>): void {
+  try {
+    log.error(...line);
+  } catch {
+    // The output may be on the disk that has failed.
+  }
 }

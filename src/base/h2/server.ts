@@ -118,13 +118,15 @@ export class H2Server implements ConnectionHost {
   /**
    * Serves a connection, and closes it.
    * @param initialBytes bytes that were already read from it: the start of the preface, or null
+   * @returns the connection, whose `drain` sends GOAWAY and closes it after its last call
    */
-  accept(socket: Socket, initialBytes: Buffer | null = null): void {
+  accept(socket: Socket, initialBytes: Buffer | null = null): { drain(): void } {
     const connection = new Connection(this, socket);
     this.#connections.add(connection);
     this.#ticker ??= this.#timers.set(TICK_MS, this.#tick);
     connection.open(initialBytes);
     if (this.#closing) connection.drain();
+    return connection;
   }
 
   /** Announces a `flush` in this turn, so that the responses until then need no turn of their own. */

@@ -1,5 +1,4 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
-import { exitUnlessPathIsLost } from '../../base/env/real-env.js';
 import { prefetch } from '../../base/env/reread/file-reader.js';
 import { requireNode } from '../../base/release/node-version.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
@@ -140,11 +139,9 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const followBudgetOf = sizeHeapFor(config.member);
     const { file } = parsed;
-    const onFatal = exitUnlessPathIsLost(logger);
     const options = {
       ...optionsOf(config),
       logger,
-      onFatal,
       ...(file && { rereadOptions: () => rereadOptions(file) }),
     };
     // With --members-file a removed member starts again, and joins once it is listed.

@@ -4,6 +4,7 @@ export { observeCollections } from './metrics/index.js';
 export { metricsPagesOf } from './metrics-site.js';
 export { type Pages, Site, type SiteOptions } from './site.js';
 export { tryRead } from './status/reads.js';
+export { ClientDrain } from './transport/client-drain.js';
 export { ClientPort, type PortServers, type TlsAcceptor } from './transport/client-port.js';
 export { http2Of } from './transport/http2.js';
 export { Lobby } from './transport/lobby.js';

@@ -61,6 +61,8 @@ export interface RouterOptions {
   readonly reflection?: () => Promise<Reflector>;
   /** Serves Keel.CheckRestart; default: the rpc is unimplemented */
   readonly checkRestart?: () => Promise<RestartFindings>;
+  /** Called when `isOutOfService` has become true. */
+  readonly onOutOfService?: () => void;
 }
 
 type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<Env, 'log'>>;
@@ -115,8 +117,12 @@ export class Router implements StreamContext {
     this.limiter = new Limiter(member, partsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
     member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
-    member.onDiverged = () => this.#endStreams(RPC_STATUS.diverged);
-    member.onPathLost = () => this.#endStreams(RPC_STATUS.pathLost);
+    const leaveService = (status: Status) => (): void => {
+      this.#endStreams(status);
+      options.onOutOfService?.();
+    };
+    member.onDiverged = leaveService(RPC_STATUS.diverged);
+    member.onPathLost = leaveService(RPC_STATUS.pathLost);
     const built = [
       kvRoutes,
       watchRoutes,
@@ -264,13 +270,16 @@ export class Router implements StreamContext {
   }
 
   /** A member that has diverged or has lost a path serves only gRPC's health service, which liveness probes use. */
+  get isOutOfService(): boolean {
+    return Boolean(this.#member.isDiverged || this.#member.hasLostPath);
+  }
+
   #outOfService(rpc: Rpc, call: UnaryCall | StreamCall, request?: unknown): Status | null {
-    const { isDiverged, hasLostPath } = this.#member;
-    if (!(isDiverged || hasLostPath) || rpc.service === Health.Check.service) return null;
+    if (!this.isOutOfService || rpc.service === Health.Check.service) return null;
     // Go's client repeats a read at its next endpoint after any UNAVAILABLE, but a write only after one text.
     const isWrite = request !== undefined && rpc.path !== KV.Range.path && needsLeader(rpc, request);
     if (isWrite && this.#failover !== null && retriesElsewhere(call)) return RPC_STATUS.sentAway;
-    return hasLostPath ? RPC_STATUS.pathLost : RPC_STATUS.diverged;
+    return this.#member.hasLostPath ? RPC_STATUS.pathLost : RPC_STATUS.diverged;
   }
 
   #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {

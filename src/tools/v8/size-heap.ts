@@ -12,14 +12,17 @@ import { growHeapFreely, keepYoungGenerationSmall } from './heap-flags.js';
  */
 export function sizeHeapFor(config: Partial<MemberConfig>): (running: RunningMember) => void {
   const budget = memoryBudgetOf(config.memoryBudget);
-  let memory = { budget, scale: 1, pools: poolsOf({ ...config, memoryBudget: budget }) };
+  const planned = { budget, scale: 1, pools: poolsOf({ ...config, memoryBudget: budget }) };
+  let running: RunningMember | null = null;
+  // A member that has reopened its data directory has a new budget.
+  const memory = () => running?.member.memory ?? planned;
   // The larger young generation saves about 5 % of the CPU time under Kubernetes.
-  keepYoungGenerationSmall(memory.pools.garbage >= 32 << 20 ? 16 << 20 : 8 << 20);
-  growHeapFreely(() => 2 * memory.pools.garbage * memory.scale);
-  collectBuffers(() => ({ garbageBytes: memory.pools.garbage, budget: memory.budget }));
-  return ({ member }) => {
+  keepYoungGenerationSmall(planned.pools.garbage >= 32 << 20 ? 16 << 20 : 8 << 20);
+  growHeapFreely(() => 2 * memory().pools.garbage * memory().scale);
+  collectBuffers(() => ({ garbageBytes: memory().pools.garbage, budget: memory().budget }));
+  return (started) => {
+    running = started;
     // Even a budget from the flag is that of the whole process.
-    member.memory.measure = usedBytes;
-    memory = member.memory;
+    running.member.memory.measure = usedBytes;
   };
 }

@@ -3,6 +3,9 @@ import type { RunningMember, StartOptions } from '../../../src/index.js';
 import { runKeelctl } from '../../support/programs/ctl.js';
 import { Members } from '../../support/servers/members.js';
 
+/** Lets a member handle a fatal error as it does for users, where `Members` would pass an `onFatal` that fails the test. */
+export const DEFAULT_ON_FATAL = { onFatal: undefined } as unknown as StartOptions;
+
 /** Gives each test of the file a folder, and stops the members that it started there. */
 export function useMembers() {
   const members = new Members();

@@ -34,7 +34,11 @@ afterEach(() => {
   port.destroy();
 });
 
-const serve = () => port.serve({ acceptHttp2: (socket) => h2.emit('connection', socket), http1 });
+const acceptHttp2 = (socket: net.Socket) => {
+  h2.emit('connection', socket);
+  return { drain: () => {} };
+};
+const serve = () => port.serve({ acceptHttp2, http1 });
 
 function dial(): Promise<net.Socket> {
   return new Promise((resolve) => {

@@ -137,7 +137,7 @@ export class LevelStores implements KvStores {
       if (create) await syncFolderLater(dirname(dir));
       await syncFolderLater(dir);
       // LevelDB replaces CURRENT only when it opens a store. Unlike the directory, that file also shows when the directory is emptied.
-      const unpin = this.#guard?.pin(`${dir}/CURRENT`);
+      const unpin = this.#guard?.pin(`${dir}/CURRENT`, { isReplacedAtOpen: true });
       return new LevelStore(db, folder, () => releaseMaps().finally(unlock).finally(unpin), o, this.#guard);
     } catch (err) {
       innermost(err).message = withUsualPaths(innermost(err).message);

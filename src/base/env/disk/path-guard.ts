@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { dirname, resolve, sep } from 'node:path';
+import { dirname, isAbsolute, resolve, sep } from 'node:path';
 import type { IoError, PathGuard, Unpin } from '../../util/interfaces/env.js';
 import { ERR_PATH_LOST } from '../../util/interfaces/env.js';
 import type { DiskQueue } from './disk-queue.js';
@@ -10,9 +10,11 @@ import { findLostPath } from './pinned-path.js';
 const POLL_MS = 850;
 /** Time that a running `rm -r` gets to reach a pinned path, after the member has missed another file. */
 const DELETION_MS = 3000;
+const DELETION_POLL_MS = 20;
 const WAY_OUT =
-  'this member has stopped working, and writes nothing more; put the right data in place before you restart it, ' +
-  'as "The data directory was moved or deleted" in the runbook says';
+  'this member has stopped working, and writes nothing more; move the directory back, or put the right data in place before you ' +
+  'restart the member, as "The data directory was moved or deleted" in the runbook says; ' +
+  'a program that embeds a member must call stop() before it removes the directory';
 
 function realPathOf(path: string): string {
   try {
@@ -23,18 +25,30 @@ function realPathOf(path: string): string {
   }
 }
 
+/** Whether the path is relative and has no symbolic link. Such a path follows the working directory when that is renamed. */
+function followsWorkingDirectory(path: string, real: string): boolean {
+  try {
+    return !isAbsolute(path) && resolve(fs.realpathSync.native('.'), path) === real;
+  } catch {
+    // The working directory was deleted.
+    return false;
+  }
+}
+
 /** Decides whether a member's paths still lead to its files (src/store/server/DESIGN.md, "Lost paths"). */
 export class RealPathGuard implements PathGuard {
   /** A guard that is off pins nothing. The offline commands have one, since they move directories themselves. */
   readonly isOn: boolean;
   loss: IoError | null = null;
-  /** The error of every write after a loss. It is not `loss` itself, which the member reports only once. */
+  /** The error of every write after a halt. It is not `loss` itself, which the member reports only once. */
   rejection: IoError | null = null;
-  onLoss: (() => void) | null = null;
+  onHalt: (() => void) | null = null;
   readonly #queue: DiskQueue;
   #pins: PinnedPath[] = [];
   #pollAt = 0;
   #polls = 0;
+  /** Those who wait until `suspect` has decided; null at any other time. */
+  #awaitingDecision: (() => void)[] | null = null;
 
   constructor(queue: DiskQueue, isOn: boolean) {
     this.#queue = queue;
@@ -43,24 +57,45 @@ export class RealPathGuard implements PathGuard {
     queue.onSuspicion = () => this.check();
   }
 
-  pin(path: string): Unpin {
+  get mayHaveLost(): boolean {
+    return this.loss !== null || this.#awaitingDecision !== null;
+  }
+
+  /** @param options.isReplacedAtOpen whether the member itself replaces the file whenever it opens its data */
+  pin(path: string, { isReplacedAtOpen = false } = {}): Unpin {
     // A pin may take over from an older one, whose loss must not go unnoticed.
-    const pin = this.isOn && this.check(path) === null ? this.#open(path) : null;
+    const pin = this.isOn && this.check(path) === null ? this.#open(path, isReplacedAtOpen) : null;
     if (pin === null) return () => {};
     this.#pins.push(pin);
-    return () => this.#release(pin);
+    return () => {
+      // A halted member keeps every pin. Otherwise another file could get the inode number, and pass for the member's own.
+      if (this.rejection === null) this.#release(pin);
+    };
   }
 
   /** @returns null if the path is lost already, or if its file system cannot tell */
-  #open(path: string): PinnedPath | null {
+  #open(path: string, isReplacedAtOpen: boolean): PinnedPath | null {
     let fd = -1;
     try {
       fd = fs.openSync(this.real(path), 'r');
       const real = realPathOf(this.real(path));
       const [open, found] = [fs.fstatSync(fd, { bigint: true }), fs.statSync(real, { bigint: true })];
       const { dev } = open.isDirectory() ? open : fs.statSync(dirname(real), { bigint: true });
-      if (open.dev === found.dev && open.ino === found.ino)
-        return { given: resolve(path), real, fd, id: `${open.dev}:${open.ino}`, device: String(dev) };
+      const [given, staysRelative] = [resolve(path), followsWorkingDirectory(path, real)];
+      if (open.dev === found.dev && open.ino === found.ino) {
+        return {
+          path,
+          given,
+          // Node remembers the working directory, so `resolve` changes only with process.chdir(), and not with a rename.
+          get real() {
+            return staysRelative && resolve(path) === given ? path : real;
+          },
+          fd,
+          id: `${open.dev}:${open.ino}`,
+          device: String(dev),
+          isReplacedAtOpen,
+        };
+      }
     } catch (err) {
       if (fd < 0 && (err as IoError).code === 'ENOENT') this.#lose(`${path} was deleted or moved`);
     }
@@ -93,19 +128,53 @@ export class RealPathGuard implements PathGuard {
     return this.loss;
   }
 
-  /** As `check`, for a member that cannot go on after this error. It blocks the thread, so that the member does not go on meanwhile. */
-  checkAfter(err: Error): IoError | null {
-    const until = performance.now() + (this.isOn && /no such file/i.test(err.message) ? DELETION_MS : 0);
-    while (this.check() === null && performance.now() < until)
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
-    return this.loss;
+  /**
+   * As `check`, for a member that cannot go on after this error. A missing file may be the beginning of a deletion. The member then halts
+   * at once, and the guard watches its paths for a while before it decides.
+   */
+  suspect(err: Error): void {
+    if (!this.isOn || this.check() !== null || !/no such file/i.test(err.message)) return;
+    const waiting: (() => void)[] = [];
+    this.#awaitingDecision = waiting;
+    this.#halt(err.message);
+    const until = performance.now() + DELETION_MS;
+    const timer = setInterval(() => {
+      if (this.check() === null && performance.now() < until) return;
+      clearInterval(timer);
+      this.#awaitingDecision = null;
+      for (const cb of waiting) cb();
+    }, DELETION_POLL_MS);
+  }
+
+  whenDecided(cb: () => void): void {
+    if (this.#awaitingDecision === null) cb();
+    else this.#awaitingDecision.push(cb);
   }
 
   #lose(what: string): void {
     this.loss = Object.assign(new Error(`${what}; ${WAY_OUT}`), { code: ERR_PATH_LOST });
-    this.rejection = Object.assign(new Error(what), { code: 'EIO' });
+    if (this.rejection === null) this.#halt(what);
+  }
+
+  #halt(why: string): void {
+    this.rejection = Object.assign(new Error(why), { code: 'EIO' });
     this.#queue.rejectWrites();
-    setImmediate(() => this.onLoss?.());
+    this.onHalt?.();
+  }
+
+  /** Whether every path leads to its pin again, with its symbolic links as they are now. Unlike a loss, this needs proof. */
+  async isBack(): Promise<boolean> {
+    const leadsToPin = async ({ path, fd }: PinnedPath): Promise<boolean> => {
+      const found = await fs.promises.stat(path, { bigint: true });
+      const open = fs.fstatSync(fd, { bigint: true });
+      return found.dev === open.dev && found.ino === open.ino;
+    };
+    return (await Promise.all(this.#pins.map((pin) => leadsToPin(pin).catch(() => false)))).every(Boolean);
+  }
+
+  /** Called before the data is opened again, so that an attempt that fails midway can be repeated. */
+  unpinReplacedAtOpen(): void {
+    for (const pin of this.#pins) if (pin.isReplacedAtOpen) this.#release(pin);
   }
 
   /** Lists the pins of a path and of its parents, the innermost first. */

@@ -2,15 +2,18 @@ import type * as Fs from 'node:fs';
 
 /** A file or directory that is kept open, so that no other file can get its inode number. */
 export interface PinnedPath {
-  /** The absolute path that the member uses, which may have symbolic links. */
+  /** The path as the member has named it. */
+  readonly path: string;
+  /** The absolute form of that path, which may have symbolic links. */
   readonly given: string;
-  /** The same path with its links resolved as they were when it was pinned. */
+  /** The same path with its links resolved as they were when it was pinned. A relative path without links stays relative. */
   readonly real: string;
   readonly fd: number;
   /** Device and inode, as `device:inode`. */
   readonly id: string;
   /** The device of the directory, or of a file's parent. overlayfs gives its files other devices than their directories. */
   readonly device: string;
+  readonly isReplacedAtOpen: boolean;
 }
 
 /**

@@ -106,6 +106,8 @@ export interface Disk {
 
 /** The code of `PathGuard.loss`. */
 export const ERR_PATH_LOST = 'ERR_PATH_LOST';
+/** The message with which that error is logged. The runbook quotes it. */
+export const PATH_LOST_TEXT = 'the member has lost its data directory';
 
 /** Releases a pin. Further calls do nothing. */
 export type Unpin = () => void;
@@ -117,8 +119,12 @@ export type Unpin = () => void;
 export interface PathGuard {
   /** Names the lost path and the way out; null until a path is lost. */
   readonly loss: IoError | null;
-  /** Called once, in a later turn than the one that has set `loss`. */
-  onLoss: (() => void) | null;
+  /** Whether a path is lost, or the member has missed a file and the guard has yet to decide whether a path is lost. */
+  readonly mayHaveLost: boolean;
+  /** Called once, at the moment when `mayHaveLost` becomes true and the disk begins to reject writes. */
+  onHalt: (() => void) | null;
+  /** Calls back once `loss` says whether the halt was for a lost path. */
+  whenDecided(cb: () => void): void;
   /** Pins what the path leads to now, and resolves its symbolic links for good. The disk's end releases all pins. */
   pin(path: string): Unpin;
   /** Compares the pins with their paths about once per second, off the main thread. */

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import type { JsonLogger } from '../../../base/env/logs/json-logger.js';
-import { exitUnlessPathIsLost } from '../../../base/env/real-env.js';
 import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
 import { shellWord } from '../../../base/util/text/shell-word.js';
 import type { MemberConfig, RunningMember } from '../../../index.js';
@@ -45,7 +44,6 @@ export async function startEmbeddedStore(
           },
         }),
     logger: log,
-    onFatal: exitUnlessPathIsLost(log),
   });
   await member.ready;
   return { member, notes: member.clientUrls.map((bound) => noteOf(bound, pki)) };

@@ -4,6 +4,13 @@ import { readAsStream } from '../../../base/util/net/http-over-tls.js';
 import { readHead } from '../../../base/util/net/read-head.js';
 import { rememberBelowTls } from '../../../base/util/net/tcp-reset.js';
 import { maxFiles } from '../metrics/process.js';
+import { closeAfterResponse } from './node-http.js';
+
+/** A connection that can be closed gracefully. */
+export interface Drainable {
+  /** Tells the client to send no further requests, and closes the connection after those that it has sent. Idempotent. */
+  drain(): void;
+}
 
 /** Servers for the connections of a client port. */
 export interface PortServers {
@@ -13,7 +20,7 @@ export interface PortServers {
    * Serves HTTP/2 (gRPC), chosen by ALPN or by its preface. Null: not served on this port.
    * @param certificateName name in the client's certificate; '' if none is verified
    */
-  readonly acceptHttp2: ((socket: net.Socket, certificateName: string) => void) | null;
+  readonly acceptHttp2: ((socket: net.Socket, certificateName: string) => Drainable) | null;
   /** Serves HTTP/1.1. Null: the port serves gRPC alone. */
   readonly http1: HttpServer | null;
 }
@@ -57,7 +64,10 @@ let connections = 0;
  */
 export class ClientPort {
   readonly #server: net.Server;
-  readonly #open = new Set<net.Socket>();
+  /** The accepted sockets, with the times at which each was accepted, and at which `drain` has first found it old enough. */
+  readonly #open = new Map<net.Socket, { readonly openedAt: number; drainedAt: number | null }>();
+  /** The connections whose protocol is known. Their sockets may be TLS sockets. */
+  readonly #served = new Set<{ readonly servedAt: number; readonly connection: Drainable }>();
   #waiting: net.Socket[] = [];
   #servers: PortServers | null = null;
   readonly #tls: TlsAcceptor | null;
@@ -127,13 +137,24 @@ export class ClientPort {
   /** Closes all remaining connections. */
   destroy(): void {
     this.stopAccepting();
-    for (const socket of this.#open) socket.destroy();
+    for (const socket of this.#open.keys()) socket.destroy();
+  }
+
+  /** Asks the connections of at least this age to close. A later call closes those that are still open `graceMs` after that. */
+  drain(ageMs: number, graceMs: number): void {
+    const now = performance.now();
+    for (const { servedAt, connection } of this.#served) if (now - servedAt >= ageMs) connection.drain();
+    for (const [socket, times] of this.#open) {
+      if (now - times.openedAt < ageMs) continue;
+      times.drainedAt ??= now;
+      if (now - times.drainedAt >= graceMs) socket.destroy();
+    }
   }
 
   #connected(socket: net.Socket): void {
     if (connections >= this.#connectionsMax) return void socket.destroy();
     connections++;
-    this.#open.add(socket);
+    this.#open.set(socket, { openedAt: performance.now(), drainedAt: null });
     this.#servers?.connecting?.();
     socket.once('close', () => {
       connections--;
@@ -180,14 +201,22 @@ export class ClientPort {
   #handOn(socket: net.Socket, isHttp2: boolean, certificateName: string): void {
     const { acceptHttp2 = null, http1 = null } = this.#servers ?? {};
     if (isHttp2 && acceptHttp2 !== null) {
-      acceptHttp2(socket, certificateName);
+      this.#track(socket, acceptHttp2(socket, certificateName));
     } else if (isHttp2 || http1 === null) {
       socket.destroy();
     } else {
+      this.#track(socket, { drain: () => closeAfterResponse(socket) });
       http1.emit('connection', socket);
       if ('encrypted' in socket) readAsStream(socket);
       // The 'readable' listener had paused the flow.
       socket.resume();
     }
+  }
+
+  #track(socket: net.Socket, connection: Drainable): void {
+    if (socket.destroyed) return;
+    const served = { servedAt: performance.now(), connection };
+    this.#served.add(served);
+    socket.once('close', () => this.#served.delete(served));
   }
 }

@@ -1,6 +1,6 @@
 import type { HttpExchange } from '../http.js';
 import type { Pages } from '../site.js';
-import type { PortServers } from './client-port.js';
+import type { Drainable, PortServers } from './client-port.js';
 import type { OnError } from './node-http.js';
 
 /** The maximum number of waiting requests and connections. Beyond it the oldest is refused, because its client has probably left. */
@@ -54,11 +54,16 @@ export class Lobby implements Pages {
     if (acceptHttp2 === null) return servers;
     return {
       ...servers,
-      acceptHttp2: (socket, certificateName) =>
+      acceptHttp2: (socket, certificateName) => {
+        let served: Drainable | undefined;
         this.#wait({
-          enter: () => void (socket.destroyed || acceptHttp2(socket, certificateName)),
+          enter: () => {
+            if (!socket.destroyed) served = acceptHttp2(socket, certificateName);
+          },
           refuse: () => socket.destroy(),
-        }),
+        });
+        return { drain: () => served?.drain() };
+      },
     };
   }
 
@@ -67,6 +72,11 @@ export class Lobby implements Pages {
     const waiting = this.#waiting ?? [];
     this.#waiting = null;
     for (const one of waiting) one.enter();
+  }
+
+  /** Closes the connections of the waiting clients. */
+  close(): void {
+    for (const one of this.#waiting?.splice(0) ?? []) one.refuse();
   }
 
   #wait(one: Waiting): void {

@@ -36,6 +36,13 @@ function rethrow(err: Error): never {
   throw err;
 }
 
+const closing = new WeakSet<Socket>();
+
+/** Gives the next response on this socket the header `Connection: close`. */
+export function closeAfterResponse(socket: Socket): void {
+  closing.add(socket);
+}
+
 /** HTTP/1.1 by node:http. It gets its connections from a client port and never listens itself. */
 export function httpServerOf(
   site: Pages,
@@ -158,6 +165,7 @@ class NodeExchange extends NodeRequest implements HttpExchange {
 
   respond(status: number, headers: Readonly<Record<string, string>>): void {
     if (this.#gone) return;
+    if (closing.has(this.#in.socket)) this.hangUp();
     const safe: Record<string, string> = {};
     for (const [name, value] of Object.entries(headers)) safe[name] = inHeader(value);
     this.#out.writeHead(status, safe);

@@ -63,15 +63,15 @@ export class H2GrpcServer {
   }
 
   /** Serves a connection. Bytes read before must have been put back with unshift(). */
-  accept(socket: NetSocket, certificateName = ''): void {
-    this.serve(new NodeSocket(socket, certificateName));
+  accept(socket: NetSocket, certificateName = ''): { drain(): void } {
+    return this.serve(new NodeSocket(socket, certificateName));
   }
 
   /** Serves a connection of any kind, such as a simulated one. */
-  serve(socket: Socket): void {
+  serve(socket: Socket): { drain(): void } {
     // The memory budget may have changed.
     this.#server.limits = this.#limits();
-    this.#server.accept(socket);
+    return this.#server.accept(socket);
   }
 
   /** Announces a `flush` in this turn. */

@@ -8,9 +8,9 @@ import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
 import { BACKUP_HEARTBEAT_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
+import type { Quarantine } from '../maintenance/quarantine.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
-import { AlarmType } from '../state/alarms.js';
 import { isHistory } from './history.js';
 import type { BackupFile } from './layout/layout.js';
 import { Ownership } from './ownership.js';
@@ -31,9 +31,9 @@ import { Tail } from './write/tail.js';
 import { BackupWriter } from './write/writer.js';
 
 export interface BackupParts
-  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms'> {
+  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
   readonly reads: ReadBarrier;
-  readonly isQuarantined: () => boolean;
+  readonly quarantine: Pick<Quarantine, 'isActive' | 'mayWriteBackup'>;
 }
 
 /** A member that is `stopping` only uploads its last entries. */
@@ -164,11 +164,7 @@ export class Backup {
 
   /** Whether this member's state may be wrong. Such a state must not reach the backup. */
   get #isHeld(): boolean {
-    const { isQuarantined, alarms, raft } = this.#parts;
-    if (isQuarantined()) return true;
-    if (!alarms.corrupt) return false;
-    // A member without a history may have just got its state from the member that the alarm names.
-    return this.history === null || alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === raft.id);
+    return !this.#parts.quarantine.mayWriteBackup({ hasHistory: this.history !== null });
   }
 
   #hold(): void {
@@ -176,7 +172,7 @@ export class Backup {
     this.#ownership.stopSettling();
     this.#ownership.writer?.maintenance.cancel();
     // The records of the log have revisions, which come from the state.
-    if (this.#parts.isQuarantined()) this.#tail.keepAfter(this.#tail.last.index);
+    if (this.#parts.quarantine.isActive) this.#tail.keepAfter(this.#tail.last.index);
     this.#failRequests(refusal('ERR_CORRUPT'));
     this.#askPeers({ isBehind: false });
   }
@@ -320,7 +316,7 @@ export class Backup {
     const timer = timers.set(STOP_MS, end);
     this.#whileStopping = () => {
       // After a lost path, a restored member may be about to continue this backup.
-      if (this.#isHeld || this.#env.disk.guard?.loss || !writer?.flush(index)) end();
+      if (this.#isHeld || this.#env.disk.guard?.mayHaveLost || !writer?.flush(index)) end();
     };
     this.#whileStopping();
   }

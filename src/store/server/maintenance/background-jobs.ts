@@ -30,7 +30,7 @@ export interface BackgroundJobsParts
   readonly wake: () => void;
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
-  readonly quarantine: Pick<Quarantine, 'isActive' | 'diverged' | 'replaced'>;
+  readonly quarantine: Pick<Quarantine, 'doesHashCount' | 'diverged' | 'replaced'>;
 }
 
 /** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
@@ -106,8 +106,7 @@ export class BackgroundJobs {
           return backend.stateHash;
         },
         get isQuarantined() {
-          // A diverged last voter serves under CORRUPT. Until the operator accepts its state, it must not outvote a sound learner.
-          return parts.quarantine.isActive || (alarms.corrupt && raft.confState.voters.length === 1);
+          return !parts.quarantine.doesHashCount;
         },
         diverged: (index, sound) => parts.quarantine.diverged(index, sound),
         replaced: () => parts.quarantine.replaced(),

@@ -5,6 +5,7 @@ import { readNote, setNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Successors } from '../replication/placement/successors.js';
 import type { Tickable } from '../replication/ticker.js';
+import { AlarmType } from '../state/alarms.js';
 import { askOthers, divergedReason, mayRebuild, stopDiverged } from './divergence-repair.js';
 
 /** First interval between two comparisons with the peers, ms. It doubles up to the interval of the leader's comparisons. */
@@ -29,7 +30,7 @@ const WAYS_OUT = {
 export type Job = readonly [part: Tickable, inQuarantine: 'runs' | 'runs as a follower' | 'waits'];
 
 export interface QuarantineParts
-  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'membership'> {
+  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'membership' | 'alarms'> {
   readonly log: Logger;
   readonly successors: Successors;
   /** It is closed once the member stops. */
@@ -47,7 +48,7 @@ export interface QuarantineParts
 
 /**
  * The gate for the applied state of a member that has diverged: while `isActive`, that state must not leave the member or decide anything.
- * The member goes on voting and acknowledging, so that it costs no quorum (DESIGN.md, "The quarantine").
+ * It also decides how far a state is trusted under CORRUPT. The member goes on voting and acknowledging, so that it costs no quorum (DESIGN.md, "The quarantine").
  */
 export class Quarantine {
   readonly #parts: QuarantineParts;
@@ -78,8 +79,25 @@ export class Quarantine {
     if (note && config.onDiskDamage !== 'stop') this.#askAt = env.clock.now() + ASK_MS;
   }
 
+  /** While it is active, the member serves no client. */
   get isActive(): boolean {
     return this.#state !== 'sound';
+  }
+
+  /** Whether this member's hash has a say in which state is right. */
+  get doesHashCount(): boolean {
+    const { alarms, raft } = this.#parts;
+    // A diverged last voter serves under CORRUPT. Until the operator accepts its state, it must not outvote a sound learner.
+    return !this.isActive && !(alarms.corrupt && raft.confState.voters.length === 1);
+  }
+
+  /** Whether this member's state may reach the backup. */
+  mayWriteBackup({ hasHistory }: { readonly hasHistory: boolean }): boolean {
+    const { alarms, raft } = this.#parts;
+    if (this.isActive) return false;
+    if (!alarms.corrupt) return true;
+    // A member without a history may have just got its state from the member that the alarm names.
+    return hasHistory && !alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === raft.id);
   }
 
   get #isOnlyVoter(): boolean {

@@ -261,7 +261,7 @@ function makeControl(
   const placement = new Placement({ ...base, mayLead });
 
   // Backup
-  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads });
+  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
   const missedRestore = new MissedRestore({ ...base, backup });
   return {
     peers,

@@ -1,3 +1,5 @@
+import type { PathGuard } from '../../../base/util/interfaces/env.js';
+import { PATH_LOST_TEXT } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import { handOver } from '../replication/hand-over.js';
 import type { LogCompactor } from '../replication/log-compactor.js';
@@ -30,6 +32,7 @@ export class Lifecycle {
   readonly #parts: LifecycleParts;
   /** Callbacks of stop(); null once the member is stopped. */
   #stopCallbacks: (() => void)[] | null = [];
+  #wasStopped = false;
   #isLeaving = false;
   #isClosing = false;
 
@@ -39,15 +42,18 @@ export class Lifecycle {
 
   /** @param onPathLost called before the member halts for a lost path */
   start(onPathLost: () => void): void {
-    const { env, peers, removal, membership, memberId, ticker, publisher } = this.#parts;
+    const { env, peers, removal, membership, memberId, ticker, publisher, waker } = this.#parts;
     const { guard } = env.disk;
     if (guard !== undefined) {
-      guard.onLoss = () => {
-        guard.onLoss = null;
-        onPathLost();
-        this.#halt(guard.loss!);
+      // The guard calls from within a call of the disk, so only the pump can stop in this turn.
+      guard.onHalt = () => {
+        waker.stop();
+        env.timers.defer(() => {
+          onPathLost();
+          this.#halt(guard);
+        });
       };
-      if (guard.loss !== null) return env.timers.defer(() => guard.onLoss?.());
+      if (guard.mayHaveLost) return guard.onHalt();
     }
     peers.update();
     if (membership.isRemoved(memberId)) removal.applied();
@@ -57,24 +63,26 @@ export class Lifecycle {
 
   /** Refuses new and pending requests, transfers leadership, and closes the parts. Every caller's `cb` runs once all are closed. */
   stop(cb: () => void): void {
+    this.#wasStopped = true;
     if (this.#stopCallbacks === null) return cb();
     if (this.#stopCallbacks.push(cb) > 1) return;
     if (!this.#isClosing) this.#parts.depart(() => this.#leave());
   }
 
   /** Closes the member at once, without a hand-over and without a last upload. The disk rejects whatever the closing parts would write. */
-  #halt(loss: Error): void {
-    const { env, log, waker, backup } = this.#parts;
-    const wasStopped = this.#stopCallbacks?.length !== 0;
-    log.error('the member has lost its data directory', { error: loss.message });
-    waker.stop();
+  #halt(guard: PathGuard): void {
+    const { env, log, backup } = this.#parts;
     if (!this.#isLeaving) {
       this.#endRequests();
       backup?.stop(() => {});
     }
     this.#close();
-    // Like any other error of the disk, a loss during a stop is only logged.
-    if (!wasStopped) env.fatal(loss);
+    guard.whenDecided(() => {
+      if (guard.loss === null) return;
+      log.error(PATH_LOST_TEXT, { error: guard.loss.message });
+      // Like any other error of the disk, a loss during a stop is only logged.
+      if (!this.#wasStopped) env.fatal(guard.loss);
+    });
   }
 
   #endRequests(): void {

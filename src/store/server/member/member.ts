@@ -190,7 +190,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   get hasLostPath(): boolean {
-    return Boolean(this.inside.env.disk.guard?.loss);
+    return this.inside.env.disk.guard?.mayHaveLost ?? false;
   }
 
   get withholdsVote(): boolean {

@@ -11,7 +11,7 @@ import { notePath } from '../data-dir/paths.js';
 import { othersHaveQuorum } from '../maintenance/divergence-repair.js';
 import { decideClone } from './decide-clone.js';
 import { decideEmpty } from './decide-empty.js';
-import type { Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
+import type { Action, Decision, Facts, Flags, KnownMember, LogFacts, StoreFacts } from './facts.js';
 import { foundingOf } from './identity.js';
 import { decideRemoved } from './listed.js';
 import * as refuse from './refusals.js';
@@ -39,6 +39,27 @@ export function decide(facts: Facts, flags: Flags): Decision {
   }
   assert(store !== null && files.hasLog, () => 'a missing log or store was not reported as damage');
   return log === null ? { kind: 'open-log' } : decideOpened(facts, store, log, flags);
+}
+
+/** The actions of a start after a crash. All others would give the member another cluster, identity or past. */
+const REOPENING: readonly Action['kind'][] = [
+  'lock',
+  'open-store',
+  'open-log',
+  'ask',
+  'rebuild',
+  'set-aside',
+  'replace-log',
+  'give-up',
+  'serve',
+];
+
+/** Decides for a member that opens its own files again, after they were lost and have come back. */
+export function decideReopening(facts: Facts, flags: Flags): Decision {
+  const hasLog = facts.files.hasLog || facts.repaired.includes('log');
+  const decision = decide(facts, flags);
+  const isAllowed = typeof decision === 'string' || (hasLog && REOPENING.includes(decision.kind));
+  return isAllowed ? decision : refuse.cannotReopen(flags);
 }
 
 /** Decides by the files alone: whether the directory is Keel's or etcd's, and whether a restore or an import is unfinished. */

@@ -24,6 +24,10 @@ export function unfinishedRestore({ dataDir, walDir }: Flags): string {
   );
 }
 
+export function cannotReopen({ dataDir }: Flags): string {
+  return `${dataDir} is not as this member has left it; check that it holds the right data, and restart the member`;
+}
+
 export function usedByBoth(files: Files, { dataDir }: Flags): string {
   const names = ['keel', 'wal.synced', ...(files.unfinished === 'import' ? ['importing'] : [])];
   const keels = [...names.map((name) => `${memberFolder(dataDir)}/${name}`), ...files.kept];

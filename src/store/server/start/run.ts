@@ -29,7 +29,7 @@ import type { Member } from '../member/member.js';
 import { openParts } from '../member/open.js';
 import { listKey, MembersFile, READ_MS } from '../reconcile/members-file.js';
 import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
-import { decide, followsAnother, keepsPeerUrl } from './decide.js';
+import { decide, decideReopening, followsAnother, keepsPeerUrl } from './decide.js';
 import type { Action, DiscoveryState, Facts } from './facts.js';
 import { discardDownload, downloadBackup, installDownload } from './from-backup.js';
 import { foundingOf, hasMember, listedUrls, mayFound, restoredClusterId } from './identity.js';
@@ -59,15 +59,18 @@ const NOT_RESTORED =
 /**
  * Opens or creates a data directory, and makes the member, whose `start` must then be called. After an error nothing is left open.
  * @param peerAddresses where an empty member with --auto-rejoin listens until it has an ID, as host:port
+ * @param options.reopens whether this process has had the directory open before. Such a start never founds, joins or restores a cluster
  */
 export function openMember(
   env: Env,
   config: MemberConfig,
   cb: (err: Error | null, member: Member | null) => void,
   peerAddresses: readonly string[] = [],
+  { reopens = false } = {},
 ): void {
   const start = new Start(env, config, peerAddresses);
-  env.timers.defer(() => runTask(start.run(), (err, member) => cb(err && withWayOut(err, config), member)));
+  const task = start.run(reopens ? decideReopening : decide);
+  env.timers.defer(() => runTask(task, (err, member) => cb(err && withWayOut(err, config), member)));
 }
 
 class Start {
@@ -101,7 +104,7 @@ class Start {
     this.#membersFile = config.membersFile ? new MembersFile(env, config.membersFile) : null;
   }
 
-  *run(): Task<Member> {
+  *run(decideStep: typeof decide): Task<Member> {
     const env = this.#env;
     const membersFile = this.#membersFile;
     validate(this.#config);
@@ -111,7 +114,7 @@ class Start {
         if (membersFile !== null) yield* wait((done) => membersFile.refresh(done));
         const facts = this.#inspect();
         const config = this.#config;
-        const action = decide(facts, config);
+        const action = decideStep(facts, config);
         if (typeof action === 'string') throw new StartRefusal(action);
         if (action.kind !== 'ask' && action.kind !== 'download') this.#endSurvey();
         this.#damage = null;

@@ -150,3 +150,21 @@ test(
     expect(failures).toEqual([]);
   },
 );
+
+test(
+  'a missing file halts the disk at once, and is a fatal error only later if no pinned path is lost',
+  needsSystem('posix'),
+  async () => {
+    const failures: Error[] = [];
+    const env = new RealEnv({ guardsPaths: true, fatal: (err) => failures.push(err) });
+    env.disk.guard.pin(at('data'));
+    const missing = await fs.promises.readFile(at('data', 'missing')).catch((err) => err);
+    env.fatal(missing);
+    env.fatal(new Error('a consequence of the halt'));
+    expect(failures).toEqual([]);
+    expect(() => env.disk.mkdirp(at('data', 'new'))).toThrow();
+    await promisify(env.close).call(env);
+    expect(failures).toEqual([missing]);
+    expect(env.disk.guard.loss).toBeNull();
+  },
+);

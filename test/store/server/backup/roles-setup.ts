@@ -14,8 +14,7 @@ export function start(member: Member, quarantine = { isActive: false }) {
   const backup = new Backup({
     ...member,
     clusterId: 0xc1n,
-    isQuarantined: () => quarantine.isActive,
-    alarms: { corrupt: false },
+    quarantine: Object.assign(quarantine, { mayWriteBackup: () => !quarantine.isActive }),
   } as never);
   member.onApplied = (entries) => backup.applied(entries);
   /** Ticks every `stepMs` for that time, or once without a time. */
