@@ -5,6 +5,8 @@ import { extended } from '../support/vitest/tiers.js';
 import { play } from './controllers/run.js';
 import { scenarios } from './controllers/scenario.js';
 import { describeFailure } from './controllers/timeline.js';
+import type { Counts } from './search/layer.js';
+import { addCounts, unreachedRules } from './search/layer.js';
 
 const draw = (seed: number, numRuns: number) => fc.sample(scenarios, { seed, numRuns, unbiased: true });
 
@@ -52,12 +54,18 @@ test(
   },
 );
 
-test('the controllers keep all rules in 100 drawn scenarios', { ...extended, timeout: 600_000 }, async () => {
+test('100 drawn scenarios reach every rule of the controllers, and break none', {
+  ...extended,
+  timeout: 600_000,
+}, async () => {
   let faults = 0;
+  const totals: Counts = {};
   for (const scenario of draw(3, 100)) {
-    const { violation, timeline, counts } = await play(scenario);
+    const { violation, timeline, counts, reached } = await play(scenario);
     expect(violation && describeFailure(violation, timeline)).toBeNull();
     faults += counts.faults!;
+    addCounts(totals, reached);
   }
   expect(faults).toBeGreaterThan(100);
+  expect(unreachedRules(totals), 'the rules that no scenario has reached').toEqual([]);
 });

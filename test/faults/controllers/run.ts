@@ -6,7 +6,7 @@ import { Director } from './director.js';
 import type { Entry, History, Write } from './history.js';
 import { INITIAL_OBJECTS } from './manifests.js';
 import { titleOf } from './objects.js';
-import { checkObjects, checkWrite, NO_EXCEPTION, WRITES_STOP } from './rules/index.js';
+import { Checker, NO_EXCEPTION, WRITES_STOP } from './rules/index.js';
 import type { Violation } from './rules/rule.js';
 import type { Scenario } from './scenario.js';
 import { create } from './world/client.js';
@@ -19,6 +19,8 @@ export interface Outcome {
   /** It ends at the violation. */
   readonly timeline: readonly Entry[];
   readonly counts: Counts;
+  /** How often each rule has applied. */
+  readonly reached: Counts;
 }
 
 /** The time for which the last step and its fault take effect. A silent node loses its pods within it. */
@@ -51,8 +53,9 @@ export async function play(scenario: Scenario): Promise<Outcome> {
 }
 
 class Run {
+  readonly #checker = new Checker();
   #world!: World;
-  #failure: Omit<Outcome, 'counts'> | undefined;
+  #failure: Pick<Outcome, 'violation' | 'timeline'> | undefined;
   #writes = 0;
   #lastWrite: Write | undefined;
 
@@ -67,12 +70,18 @@ class Run {
       await director.takeSteps();
       await loop.sleep(AFTERMATH_MS);
       world.network.heal();
-      await this.#waitFor(() => checkObjects('afterFaults', world.history));
+      await this.#waitFor(() => this.#checker.checkObjects('afterFaults', world.history));
       await director.heal();
       const isQuiet = () => loop.now - this.#lastWrite!.atMs >= QUIET_MS;
-      await this.#waitFor(() => (isQuiet() ? checkObjects('atEnd', world.history) : this.#restless()));
+      await this.#waitFor(() => (isQuiet() ? this.#checker.checkObjects('atEnd', world.history) : this.#restless()));
       const counts = { writes: this.#writes, faults: world.network.struck };
-      return { violation: null, timeline: world.history.timeline, ...this.#failure, counts };
+      return {
+        violation: null,
+        timeline: world.history.timeline,
+        ...this.#failure,
+        counts,
+        reached: this.#checker.reached,
+      };
     } finally {
       await world.stop();
     }
@@ -86,7 +95,7 @@ class Run {
   #check(write: Write, history: History): void {
     if (write.object.kind === 'Node' && write.actor === 'the kubelet') return;
     this.#lastWrite = write;
-    const violation = ++this.#writes > WRITES_MAX ? this.#restless() : checkWrite(write, history);
+    const violation = ++this.#writes > WRITES_MAX ? this.#restless() : this.#checker.checkWrite(write, history);
     if (violation !== null) this.#fail(violation);
   }
 

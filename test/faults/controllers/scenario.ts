@@ -186,9 +186,28 @@ const rejectedJobs = scenariosOf(fc.tuple(WORKLOADS.Job), fc.oneof(scale, pause)
   forbidsPods: true,
 }));
 
+/** An ordered StatefulSet scales down by several pods, so the cluster comes to rest between two deletions. */
+const shrinkingSets = scenariosOf(
+  fc.constant([{ kind: 'StatefulSet', spec: { replicas: 3, podManagementPolicy: 'OrderedReady' }, readiness: 'soon' }]),
+  fc.oneof(action(1, 'scale', { replicas: between(0, 1) })),
+  steady('DELETE'),
+);
+
+/** A pod of a Job ends while the controller's writes are rejected, so the cluster comes to rest before that pod is counted. */
+const uncountedPods = scenariosOf(
+  job.map((spec): Workload[] => [{ kind: 'Job', spec, readiness: 'never' }]),
+  fc.oneof(action(1, 'strike a pod', { pod: between(0, 3), fate: among('fails', 'exits') })),
+  steady('PUT'),
+).map((scenario) => ({
+  ...scenario,
+  steps: scenario.steps.map((step) => ({ ...step, fault: { does: 'reject', skips: 0, strikes: 3 } as const })),
+}));
+
 export const scenarios = fc.oneof(
   weighted(1, pendingDaemons),
   weighted(1, rejectedJobs),
+  weighted(1, shrinkingSets),
+  weighted(1, uncountedPods),
   weighted(2, rolloutsOf('Deployment', { replicas: 4, minReadySeconds: 0 })),
   weighted(1, rolloutsOf('StatefulSet', { replicas: 3 })),
   weighted(1, rolloutsOf('DaemonSet', {})),

@@ -2,15 +2,15 @@ import fc from 'fast-check';
 import { play } from '../controllers/run.js';
 import { scenarios } from '../controllers/scenario.js';
 import { describeFailure } from '../controllers/timeline.js';
-import type { Broken, Counts, Layer } from './layer.js';
+import type { Broken, Layer, Passed } from './layer.js';
 
 export const controllers: Layer = async (seed, { replay, failed, mayShrink }) => {
-  let counts: Counts = {};
+  let passed: Passed = { counts: {} };
   let smallest: Broken | undefined;
   const property = fc.asyncProperty(scenarios, async (scenario) => {
     if (smallest !== undefined && !mayShrink()) return true;
     const outcome = await play(scenario);
-    counts = outcome.counts;
+    passed = { counts: outcome.counts, reached: outcome.reached };
     if (outcome.violation === null) return true;
     const verdict = `the controllers break the rule "${outcome.violation.rule.says}"`;
     if (smallest !== undefined && smallest.verdict !== verdict) return true;
@@ -21,5 +21,5 @@ export const controllers: Layer = async (seed, { replay, failed, mayShrink }) =>
   });
   const details = await fc.check(property, { seed, numRuns: 1, unbiased: true });
   if (details.failed && smallest === undefined) throw details.errorInstance;
-  return smallest ?? { counts };
+  return smallest ?? passed;
 };

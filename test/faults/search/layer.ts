@@ -29,5 +29,20 @@ export interface Broken {
 /** Numbers of what passing runs have done, by a plural noun. */
 export type Counts = Record<string, number>;
 
+export function addCounts(totals: Counts, counts: Counts): Counts {
+  for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+  return totals;
+}
+
+export interface Passed {
+  readonly counts: Counts;
+  /** How often each rule has applied, with 0 for the others. Only some layers count that. */
+  readonly reached?: Counts;
+}
+
+export function unreachedRules(reached: Counts): string[] {
+  return Object.keys(reached).filter((rule) => reached[rule] === 0);
+}
+
 /** Plays the one run that a seed stands for, and shrinks it if it fails. */
-export type Layer = (seed: number, context: RunContext) => Promise<{ counts: Counts } | Broken>;
+export type Layer = (seed: number, context: RunContext) => Promise<Passed | Broken>;

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
-import type { Broken, Counts, LayerOptions } from './layer.js';
+import type { Broken, Counts, LayerOptions, Passed } from './layer.js';
+import { addCounts, unreachedRules } from './layer.js';
 import type { Batch, LayerName } from './layers.js';
 import { LAYERS, replayCommand } from './layers.js';
 import { Schedule } from './schedule.js';
@@ -27,11 +28,14 @@ export type Failure = Broken & { readonly layer: LayerName };
 
 /** A large young generation saves collections. The limit of the old one stops a run that allocates without end. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 2048 };
+/** A layer with this many runs must have reached each of its rules. Fewer runs can miss a rare rule by chance. */
+const RUNS_FOR_ALL_RULES = 1000;
 
 /** Spreads the runs of the layers over threads, until the time is up or a run fails, hangs or crashes its thread. */
 export class SearchPool {
   /** Totals of the runs that have passed. */
   readonly passed = new Map<LayerName, Counts>();
+  readonly #reached = new Map<LayerName, Counts>();
   readonly #options: PoolOptions;
   readonly #schedule: Schedule;
   readonly #cpuSeconds: () => number;
@@ -57,7 +61,7 @@ export class SearchPool {
     await idle;
     clearInterval(watchdog);
     await Promise.all(workers.map((worker) => worker.terminate()));
-    return this.#failure;
+    return this.#failure ?? this.#unreached();
   }
 
   #start(): Worker {
@@ -89,7 +93,7 @@ export class SearchPool {
     if (job === undefined) return;
     const { layer } = job.batch;
     if ('passed' in message) {
-      for (const counts of message.passed) this.#count(layer, { runs: 1, ...counts });
+      for (const run of message.passed) this.#count(layer, run);
       this.#assign(worker);
     } else if ('failed' in message) {
       const { onFailure } = this.#options;
@@ -103,10 +107,20 @@ export class SearchPool {
     }
   }
 
-  #count(layer: LayerName, counts: Counts): void {
-    const totals = this.passed.get(layer) ?? {};
-    for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
-    this.passed.set(layer, totals);
+  #count(layer: LayerName, { counts, reached = {} }: Passed): void {
+    this.passed.set(layer, addCounts(this.passed.get(layer) ?? {}, { runs: 1, ...counts }));
+    this.#reached.set(layer, addCounts(this.#reached.get(layer) ?? {}, reached));
+  }
+
+  #unreached(): Failure | null {
+    for (const [layer, reached] of this.#reached) {
+      const rules = unreachedRules(reached);
+      const { runs = 0 } = this.passed.get(layer)!;
+      if (rules.length === 0 || runs < RUNS_FOR_ALL_RULES) continue;
+      const report = [`None of ${runs} runs has reached these rules:`, ...rules].join('\n  ');
+      return { layer, report, verdict: `a rule of ${LAYERS[layer].title} was never reached` };
+    }
+    return null;
   }
 
   /** Node 20 has no CPU time of a thread, so the busy threads share that of the process equally. */

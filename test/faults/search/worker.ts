@@ -1,12 +1,12 @@
 /** A thread of `npm run test:faults`. It plays the batches that pool.ts sends, and shrinks the first run that fails. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { Rng } from '../../../src/base/util/rng.js';
-import type { Broken, Counts, LayerOptions } from './layer.js';
+import type { Broken, LayerOptions, Passed } from './layer.js';
 import type { Batch } from './layers.js';
 import { LAYERS, nextSeed, replayCommand } from './layers.js';
 import { ShrinkClock } from './search-clock.js';
 
-export type WorkerMessage = { passed: Counts[] } | { failed: string } | { shrunk: Broken };
+export type WorkerMessage = { passed: Passed[] } | { failed: string } | { shrunk: Broken };
 
 const port = parentPort!;
 const options = workerData as LayerOptions;
@@ -14,7 +14,7 @@ const post = (message: WorkerMessage): void => port.postMessage(message);
 
 async function play({ layer, seed: first, runs }: Batch): Promise<WorkerMessage> {
   const run = await LAYERS[layer].load();
-  const passed: Counts[] = [];
+  const passed: Passed[] = [];
   for (let seed = first; passed.length < runs; seed = nextSeed(seed)) {
     const clock = new ShrinkClock();
     const outcome = await run(new Rng(seed).below(2 ** 31), {
@@ -24,7 +24,7 @@ async function play({ layer, seed: first, runs }: Batch): Promise<WorkerMessage>
       mayShrink: () => clock.mayShrink(),
     });
     if ('verdict' in outcome) return { shrunk: outcome };
-    passed.push(outcome.counts);
+    passed.push(outcome);
   }
   return { passed };
 }

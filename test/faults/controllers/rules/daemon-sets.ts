@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
 import { imageOf, isActive, isAvailable, nameOf, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { victimOf, wrongNames, wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, victimOf, wrongNames, wrongStatus } from './rule.js';
 
 const POD_WRITES = { kind: 'Pod', actor: 'daemonset-controller', needsCalm: true };
 
@@ -25,7 +25,7 @@ export const DAEMON_SET_RULES: Rule[] = [
     ...POD_WRITES,
     onWrite({ before, object: pod }, history) {
       const set = history.controllerOf(pod);
-      if (before !== undefined || set === undefined) return false;
+      if (before !== undefined || set === undefined) return NOT_APPLICABLE;
       const surges = set.spec.updateStrategy.rollingUpdate?.maxSurge > 0;
       const revisionOf = ({ metadata }: KubeObject) => metadata.labels?.['controller-revision-hash'];
       const others = history.ownedBy(set, 'Pod').filter((other) => other !== pod && isActive(other));
@@ -42,11 +42,12 @@ export const DAEMON_SET_RULES: Rule[] = [
     onWrite(write, history) {
       const pod = victimOf(write);
       const set = pod && history.controllerOf(pod);
-      if (!pod || !set || !isAvailable(history.atRest(pod), set, history.restMs)) return false;
+      if (!pod || !set || !isAvailable(history.atRest(pod), set, history.restMs)) return NOT_APPLICABLE;
       const pods = history.ownedBy(set, 'Pod');
       // Of two pods on a node, Kubernetes keeps the older one, whether or not that is available.
       const isOlder = (other: KubeObject) => other.metadata.creationTimestamp! <= pod.metadata.creationTimestamp!;
-      if (pods.some((other) => other !== write.after && nodeOf(other) === nodeOf(pod) && isOlder(other))) return false;
+      if (pods.some((other) => other !== write.after && nodeOf(other) === nodeOf(pod) && isOlder(other)))
+        return NOT_APPLICABLE;
       const served = pods.filter((other) => isAvailable(other, set)).map(nodeOf);
       const down = eligibleNodes(history).filter((node) => !served.includes(node));
       const allowed = set.spec.updateStrategy.rollingUpdate?.maxUnavailable ?? 0;

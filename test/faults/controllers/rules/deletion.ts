@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
 import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { victimOf } from './rule.js';
+import { NOT_APPLICABLE, victimOf } from './rule.js';
 
 const FOREGROUND = 'foregroundDeletion';
 const actor = 'garbage-collector-controller';
@@ -32,7 +32,7 @@ export const DELETION_RULES: Rule[] = [
     onWrite(write, history) {
       const victim = victimOf(write);
       // The API server frees the address of a Service within the request that removes the Service.
-      if (victim === undefined || victim.kind === 'IPAddress') return false;
+      if (victim === undefined || victim.kind === 'IPAddress') return NOT_APPLICABLE;
       if (ownersOf(victim).length === 0) return `${titleOf(victim)} has no owner`;
       const living = ownersOf(victim)
         .map(({ uid }) => history.withUid(uid))
@@ -46,7 +46,7 @@ export const DELETION_RULES: Rule[] = [
     actor,
     onWrite({ before, after, object: owner }, history) {
       const drops = (finalizer: string) => hasFinalizer(before, finalizer) && !hasFinalizer(after, finalizer);
-      if (!drops('orphan') && !drops(FOREGROUND)) return false;
+      if (!drops('orphan') && !drops(FOREGROUND)) return NOT_APPLICABLE;
       const blocks = (object: KubeObject) =>
         ownersOf(object).some((ref) => ref.uid === uidOf(owner) && ref.blockOwnerDeletion);
       const left = knownDependents(owner, history).find((object) => drops('orphan') || blocks(object));
@@ -57,7 +57,7 @@ export const DELETION_RULES: Rule[] = [
     says: 'No dependent outlives its owner',
     upstream: 'garbagecollector: processGraphChanges and attemptToDeleteItem',
     atEnd(object, history) {
-      if (mayStay(object, history)) return false;
+      if (ownersOf(object).length === 0 || mayStay(object, history)) return NOT_APPLICABLE;
       const gone = ownersOf(object).find(({ uid }) => history.withUid(uid) === undefined);
       return gone && `${titleOf(object)} still belongs to the deleted ${gone.kind} ${gone.name}`;
     },
@@ -67,8 +67,8 @@ export const DELETION_RULES: Rule[] = [
     upstream: 'namespace/deletion: Delete and deleteAllContent',
     kind: 'Namespace',
     onWrite({ after, object: namespace }, history) {
-      const left =
-        after === undefined && history.all().find(({ metadata }) => metadata.namespace === nameOf(namespace));
+      if (after !== undefined) return NOT_APPLICABLE;
+      const left = history.all().find(({ metadata }) => metadata.namespace === nameOf(namespace));
       return left && `${titleOf(left)} is left`;
     },
   },

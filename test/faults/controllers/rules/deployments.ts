@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History, Write } from '../history.js';
 import { hasEnded, holds, imageOf, isAvailable, isOwnedBy, sum, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, wrongStatus } from './rule.js';
 
 const SET_WRITES = { kind: 'ReplicaSet', actor: 'deployment-controller', needsCalm: true };
 
@@ -38,11 +38,11 @@ export const DEPLOYMENT_RULES: Rule[] = [
     ...SET_WRITES,
     onWrite(write, history) {
       const step = rolloutStep(write, history, 'RollingUpdate');
-      if (step === undefined || step.growth >= 0) return false;
+      if (step === undefined || step.growth >= 0) return NOT_APPLICABLE;
       const { deployment, sets } = step;
       const available = (set: KubeObject) => history.ownedBy(set, 'Pod').filter((pod) => isAvailable(pod, set)).length;
       const kept = (set: KubeObject) => Math.min(set.spec.replicas, available(set));
-      if (sets.some((set) => wasOverstated(set, history))) return false;
+      if (sets.some((set) => wasOverstated(set, history))) return NOT_APPLICABLE;
       const losesPod =
         write.object.spec.replicas < Math.min(available(write.object), write.object.status.availableReplicas ?? 0);
       const minimum = deployment.spec.replicas - limit(deployment, 'maxUnavailable', Math.floor);
@@ -56,7 +56,7 @@ export const DEPLOYMENT_RULES: Rule[] = [
     ...SET_WRITES,
     onWrite(write, history) {
       const step = rolloutStep(write, history, 'RollingUpdate');
-      if (step === undefined || step.growth <= 0) return false;
+      if (step === undefined || step.growth <= 0) return NOT_APPLICABLE;
       const total = sum(step.sets.map(({ spec }) => spec.replicas));
       const maximum = step.deployment.spec.replicas + limit(step.deployment, 'maxSurge', Math.ceil);
       return total > maximum && `${titleOf(step.deployment)} asks for ${total} pods, and may have ${maximum}`;
@@ -68,7 +68,7 @@ export const DEPLOYMENT_RULES: Rule[] = [
     ...SET_WRITES,
     onWrite(write, history) {
       const step = rolloutStep(write, history, 'Recreate');
-      if (step === undefined || step.growth <= 0) return false;
+      if (step === undefined || step.growth <= 0) return NOT_APPLICABLE;
       const oldPods = step.sets.filter((set) => set !== write.object).flatMap((set) => history.ownedBy(set, 'Pod'));
       const running = oldPods.find((pod) => !hasEnded(pod) && history.atRest(pod));
       return running && `${titleOf(running)} still runs`;

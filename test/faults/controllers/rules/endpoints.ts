@@ -2,12 +2,12 @@ import type { KubeObject, Loose } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
 import { isActive, isReady, nameOf, titleOf } from '../objects.js';
 import type { Finding, Rule } from './rule.js';
-import { wrongNames } from './rule.js';
+import { NOT_APPLICABLE, wrongNames } from './rule.js';
 
 const entry = (address: string, ready: boolean): string => (ready ? address : `${address} (not ready)`);
 
 function wrongAddresses(service: KubeObject, published: readonly string[], history: History): Finding {
-  if (service.spec.selector === undefined) return false;
+  if (service.spec.selector === undefined) return NOT_APPLICABLE;
   const wanted = history
     .all('Pod')
     .filter((pod) => pod.metadata.labels?.tier === service.spec.selector.tier && isActive(pod) && pod.status.podIP)

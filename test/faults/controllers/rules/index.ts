@@ -1,3 +1,4 @@
+import type { Counts } from '../../search/layer.js';
 import type { History, Write } from '../history.js';
 import { DAEMON_SET_RULES } from './daemon-sets.js';
 import { DELETION_RULES } from './deletion.js';
@@ -6,7 +7,8 @@ import { ENDPOINT_RULES } from './endpoints.js';
 import { JOB_RULES } from './jobs.js';
 import { NODE_RULES } from './nodes.js';
 import { REPLICA_SET_RULES } from './replica-sets.js';
-import type { Rule, Stage, Violation } from './rule.js';
+import type { Finding, Rule, Stage, Violation } from './rule.js';
+import { NOT_APPLICABLE } from './rule.js';
 import { STATEFUL_SET_RULES } from './stateful-sets.js';
 
 export const WRITES_STOP: Rule = {
@@ -31,23 +33,35 @@ const RULES = [
   ...ENDPOINT_RULES,
 ];
 
-export function checkWrite(write: Write, history: History): Violation | null {
-  for (const rule of RULES) {
-    const { kind = write.object.kind, actor = write.actor, needsCalm } = rule;
-    if (kind !== write.object.kind || actor !== write.actor || (needsCalm && !history.isCalm)) continue;
-    const seen = rule.onWrite?.(write, history);
-    if (seen) return { rule, seen };
-  }
-  return null;
-}
+/** Checks the rules in one run, and counts how often each of them has applied. */
+export class Checker {
+  /** Has an entry for every rule, by what it says. */
+  readonly reached: Counts = Object.fromEntries(RULES.map(({ says }) => [says, 0]));
 
-export function checkObjects(stage: Stage, history: History): Violation | null {
-  for (const rule of RULES) {
-    if (rule[stage] === undefined) continue;
-    for (const object of history.all(rule.kind)) {
-      const seen = rule[stage](object, history);
+  checkWrite(write: Write, history: History): Violation | null {
+    for (const rule of RULES) {
+      const { kind = write.object.kind, actor = write.actor, needsCalm, onWrite } = rule;
+      if (onWrite === undefined || kind !== write.object.kind || actor !== write.actor) continue;
+      if (needsCalm && !history.isCalm) continue;
+      const seen = this.#count(rule, onWrite(write, history));
       if (seen) return { rule, seen };
     }
+    return null;
   }
-  return null;
+
+  checkObjects(stage: Stage, history: History): Violation | null {
+    for (const rule of RULES) {
+      if (rule[stage] === undefined) continue;
+      for (const object of history.all(rule.kind)) {
+        const seen = this.#count(rule, rule[stage](object, history));
+        if (seen) return { rule, seen };
+      }
+    }
+    return null;
+  }
+
+  #count(rule: Rule, finding: Finding): Finding {
+    if (finding !== NOT_APPLICABLE) this.reached[rule.says]!++;
+    return finding;
+  }
 }

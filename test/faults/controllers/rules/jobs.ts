@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
 import { hasEnded, hasFinalizer, holds, isActive, isDeleting, isOwnedBy, titleOf, uidOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, wrongStatus } from './rule.js';
 
 const TRACKING = 'batch.kubernetes.io/job-tracking';
 const actor = 'job-controller';
@@ -52,12 +52,12 @@ export const JOB_RULES: Rule[] = [
     onWrite({ before, after, object: pod }, history) {
       const job = history.controllerOf(pod);
       const known = history.atRest(pod);
-      if (!hasFinalizer(before, TRACKING) || hasFinalizer(after, TRACKING)) return false;
+      if (!hasFinalizer(before, TRACKING) || hasFinalizer(after, TRACKING)) return NOT_APPLICABLE;
       // A pod that is no longer needed loses its finalizer uncounted, and may end just before that.
-      if (!known || !hasEnded(known) || !job || isDeleting(job) || isFinished(job)) return false;
-      if (history.all('Namespace').some(isDeleting)) return false;
-      if (job.spec.podFailurePolicy && holds(pod, 'DisruptionTarget')) return false;
-      if (isIndexed(job) && pod.status.phase === 'Succeeded') return false;
+      if (!known || !hasEnded(known) || !job || isDeleting(job) || isFinished(job)) return NOT_APPLICABLE;
+      if (history.all('Namespace').some(isDeleting)) return NOT_APPLICABLE;
+      if (job.spec.podFailurePolicy && holds(pod, 'DisruptionTarget')) return NOT_APPLICABLE;
+      if (isIndexed(job) && pod.status.phase === 'Succeeded') return NOT_APPLICABLE;
       const isListed = ['succeeded', 'failed'].some((how) => listed(job, how, history).has(uidOf(pod)));
       return !isListed && `${titleOf(job)} has not recorded ${titleOf(pod)}`;
     },
@@ -70,7 +70,7 @@ export const JOB_RULES: Rule[] = [
     needsCalm: true,
     onWrite({ before, object: pod }, history) {
       const job = history.controllerOf(pod);
-      if (before !== undefined || job === undefined) return false;
+      if (before !== undefined || job === undefined) return NOT_APPLICABLE;
       const pods = history.ownedBy(job, 'Pod').filter(isActive);
       const limits = history
         .viewsOf(job)
@@ -94,9 +94,10 @@ export const JOB_RULES: Rule[] = [
       } = job.spec;
       if (holds(job, 'Complete'))
         return successes(job, history) < completions && `${titleOf(job)} is complete too early`;
+      if (!holds(job, 'Failed')) return NOT_APPLICABLE;
       const isLate = Date.now() >= Date.parse(job.metadata.creationTimestamp!) + activeDeadlineSeconds * 1000;
       const mayFail = isLate || job.status.failed > Math.min(backoffLimit, backoffLimitPerIndex);
-      return holds(job, 'Failed') && !mayFail && `${titleOf(job)} fails after ${job.status.failed ?? 0} failed pods`;
+      return !mayFail && `${titleOf(job)} fails after ${job.status.failed ?? 0} failed pods`;
     },
   },
   {
@@ -104,7 +105,7 @@ export const JOB_RULES: Rule[] = [
     upstream: 'job: syncJob, which writes the status before it returns the error of manageJob',
     kind: 'Job',
     afterFaults(job, history) {
-      if (isDeleting(job) || isFinished(job) || job.spec.suspend) return false;
+      if (isDeleting(job) || isFinished(job) || job.spec.suspend) return NOT_APPLICABLE;
       if (job.status.startTime === undefined) return `${titleOf(job)} has no start time`;
       const waiting = history
         .ownedBy(job, 'Pod')

@@ -1,6 +1,6 @@
 import { hasEnded, holds, isActive, SLOT, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { victimOf } from './rule.js';
+import { NOT_APPLICABLE, victimOf } from './rule.js';
 
 export const NODE_RULES: Rule[] = [
   {
@@ -11,13 +11,14 @@ export const NODE_RULES: Rule[] = [
     needsCalm: true,
     onWrite({ before, object: pod }, history) {
       const node = history.named('Node', pod.spec.nodeName);
-      if (node === undefined || before?.spec.nodeName) return false;
+      if (node === undefined || before?.spec.nodeName) return NOT_APPLICABLE;
       const pods = history
         .all('Pod')
         .filter(({ spec }) => spec.nodeName === pod.spec.nodeName && spec.containers[0].resources?.limits)
         .filter((other) => !hasEnded(other));
+      if (!pods.includes(pod)) return NOT_APPLICABLE;
       const slots = Number(node.status.capacity[SLOT]);
-      return pods.includes(pod) && pods.length > slots && `${titleOf(node)} has ${pods.length} pods in ${slots} slots`;
+      return pods.length > slots && `${titleOf(node)} has ${pods.length} pods in ${slots} slots`;
     },
   },
   {
@@ -25,7 +26,7 @@ export const NODE_RULES: Rule[] = [
     upstream: 'tainteviction: processPodOnNode; podgc: gcOrphaned',
     kind: 'Pod',
     onWrite(write, history) {
-      if (!/^(taint-eviction|pod-garbage)/.test(write.actor) || !victimOf(write)) return false;
+      if (!/^(taint-eviction|pod-garbage)/.test(write.actor) || !victimOf(write)) return NOT_APPLICABLE;
       const node = history.named('Node', write.object.spec.nodeName);
       return node && !history.viewsOf(node).some(({ spec }) => spec?.taints?.length) && `${titleOf(node)} is healthy`;
     },

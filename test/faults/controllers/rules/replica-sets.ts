@@ -1,6 +1,6 @@
 import { isActive, isReady, ownersOf, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { victimOf, wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, victimOf, wrongStatus } from './rule.js';
 
 const POD_WRITES = { kind: 'Pod', actor: 'replicaset-controller', needsCalm: true };
 
@@ -11,11 +11,10 @@ export const REPLICA_SET_RULES: Rule[] = [
     ...POD_WRITES,
     onWrite(write, history) {
       const set = history.controllerOf(write.object);
-      if (set === undefined) return false;
+      if (set === undefined || (write.before !== undefined && !victimOf(write))) return NOT_APPLICABLE;
       const sizes = history.viewsOf(set).map(({ spec }) => spec.replicas);
       const { length } = history.ownedBy(set, 'Pod').filter(isActive);
-      const isWrong =
-        write.before === undefined ? length > Math.max(...sizes) : victimOf(write) && length < Math.min(...sizes);
+      const isWrong = write.before === undefined ? length > Math.max(...sizes) : length < Math.min(...sizes);
       return isWrong && `${titleOf(set)} has ${length} pods for ${set.spec.replicas} replicas`;
     },
   },

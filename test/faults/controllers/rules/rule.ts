@@ -2,8 +2,11 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History, Write } from '../history.js';
 import { isDeleting, titleOf } from '../objects.js';
 
-/** What breaks a rule, in words. Anything else means that the rule holds. */
-export type Finding = string | false | undefined;
+/** A check returns this for a write or an object that its rule says nothing about. Such a call does not count as reaching the rule. */
+export const NOT_APPLICABLE = null;
+
+/** What breaks a rule, in words. False and undefined mean that the rule applies, and holds. */
+export type Finding = string | false | undefined | typeof NOT_APPLICABLE;
 
 export interface Rule {
   readonly says: string;

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { imageOf, isActive, isAvailable, nameOf, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
-import { victimOf, wrongNames, wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, victimOf, wrongNames, wrongStatus } from './rule.js';
 
 const POD_WRITES = { kind: 'Pod', actor: 'statefulset-controller', needsCalm: true };
 
@@ -20,7 +20,7 @@ export const STATEFUL_SET_RULES: Rule[] = [
     ...POD_WRITES,
     onWrite({ before, object: pod }, history) {
       const set = history.controllerOf(pod);
-      if (before !== undefined || set?.spec.podManagementPolicy !== 'OrderedReady') return false;
+      if (before !== undefined || set?.spec.podManagementPolicy !== 'OrderedReady') return NOT_APPLICABLE;
       const waiting = podNames(set, ordinalOf(pod)).find((name) => !isAvailable(history.named('Pod', name), set));
       return waiting && `Pod ${waiting} is not available`;
     },
@@ -32,8 +32,8 @@ export const STATEFUL_SET_RULES: Rule[] = [
     onWrite(write, history) {
       const pod = victimOf(write);
       const set = pod && history.controllerOf(pod);
-      if (!pod || !isActive(pod) || set?.spec.podManagementPolicy !== 'OrderedReady') return false;
-      if (history.viewsOf(set).some(({ spec }) => ordinalOf(pod) < spec.replicas)) return false;
+      if (!pod || !isActive(pod) || set?.spec.podManagementPolicy !== 'OrderedReady') return NOT_APPLICABLE;
+      if (history.viewsOf(set).some(({ spec }) => ordinalOf(pod) < spec.replicas)) return NOT_APPLICABLE;
       const higher = history.ownedBy(set, 'Pod').find((other) => ordinalOf(other) > ordinalOf(pod));
       return higher && `${titleOf(higher)} still exists`;
     },
@@ -45,9 +45,9 @@ export const STATEFUL_SET_RULES: Rule[] = [
     onWrite(write, history) {
       const pod = victimOf(write);
       const set = pod && history.controllerOf(pod);
-      if (!pod || !set || !isAvailable(history.atRest(pod), set, history.restMs)) return false;
+      if (!pod || !set || !isAvailable(history.atRest(pod), set, history.restMs)) return NOT_APPLICABLE;
       const replicas = Math.min(...history.viewsOf(set).map(({ spec }) => spec.replicas));
-      if (ordinalOf(pod) >= replicas) return false;
+      if (ordinalOf(pod) >= replicas) return NOT_APPLICABLE;
       if (ordinalOf(pod) < firstUpdated(set)) return `the update strategy protects ${titleOf(pod)}`;
       const down = podNames(set, replicas).filter((name) => !isAvailable(history.named('Pod', name), set));
       return down.length > 1 && `the pods ${down.join(', ')} are unavailable`;
