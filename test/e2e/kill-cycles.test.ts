@@ -14,7 +14,7 @@ if (reason) console.warn(`SKIPPED cycles of kill -9: ${reason}`);
 describe('cycles of kill -9', () => {
   it('lose no write in 4 cycles, half of them with the lossy disk, with proxies between the members', {
     ...skipFor(reason),
-    timeout: 180_000,
+    timeout: 360_000,
   }, async () => {
     const scenario = drawnKills({ cluster: { peerProxies: true }, lossy: 'half', clients: 5 });
     const report = await runScenario({ ...scenario, cycles: 4, cyclesPerEpoch: 2 });
@@ -24,6 +24,6 @@ describe('cycles of kill -9', () => {
     expect(cycles).toBe(4);
     expect(lossyCycles).toBe(2);
     expect(kills).toBeGreaterThanOrEqual(4);
-    expect(total(report, 'acknowledged')).toBeGreaterThan(50);
+    expect(total(report, 'acknowledged')).toBeGreaterThanOrEqual(800);
   });
 });

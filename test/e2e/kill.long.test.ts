@@ -8,7 +8,7 @@ import { kindUnderTest, missing } from '../support/programs/binaries.js';
 import { TESTS_ALL } from '../support/vitest/slow.js';
 import { skipFor } from '../support/vitest/tiers.js';
 
-const seconds = TESTS_ALL ? 60 : 25;
+const CYCLES = TESTS_ALL ? 25 : 10;
 
 /**
  * Every acknowledged write is there afterwards, the members are equal, no client saw a revision fall, the history is
@@ -16,15 +16,15 @@ const seconds = TESTS_ALL ? 60 : 25;
  */
 function killTest({ lossyDisk }: { lossyDisk: boolean }): void {
   const kind = kindUnderTest();
-  const title = `${seconds} s of kill -9 and pauses${lossyDisk ? ', with a lossy disk' : ''}`;
+  const title = `${CYCLES} cycles of kill -9 and pauses${lossyDisk ? ', with a lossy disk' : ''}`;
   const reason = missing(kind) ?? (lossyDisk && kind === 'etcd' ? 'etcd has no lossy disk' : undefined);
   if (reason) console.warn(`SKIPPED ${title}: ${reason}`);
-  it(title, { ...skipFor(reason), timeout: seconds * 1000 + 90_000 }, async () => {
-    const report = await runScenario(killsInTurn({ kind, lossyDisk }, seconds));
+  it(title, { ...skipFor(reason), timeout: 600_000 }, async () => {
+    const report = await runScenario(killsInTurn({ kind, lossyDisk }, CYCLES));
     console.log(summaryOf(report));
     expect(report.violations.slice(0, 5)).toEqual([]);
-    expect(report.kills).toBeGreaterThanOrEqual(seconds / 10);
-    expect(total(report, 'acknowledged')).toBeGreaterThan(seconds * 20);
+    expect(report.kills).toBeGreaterThanOrEqual(CYCLES);
+    expect(total(report, 'acknowledged')).toBeGreaterThanOrEqual(500 * CYCLES);
   });
 }
 

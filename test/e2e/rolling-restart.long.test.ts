@@ -15,7 +15,8 @@ import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
 const WORKERS = 8;
-const PAUSE_MS = 500;
+/** The number of writes that must be acknowledged before each restart. */
+const WRITES_BETWEEN = 300;
 const OPTIONS = { timeout: 240_000 };
 
 test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(kind)) }, () =>
@@ -98,9 +99,7 @@ async function restartTwice(old: string | undefined): Promise<void> {
     }
     for (const name of cluster.names) {
       const before = writes;
-      await new Promise((done) => setTimeout(done, PAUSE_MS));
-      // Writes are acknowledged again after the previous member's restart.
-      await expect.poll(() => writes).toBeGreaterThan(before);
+      await expect.poll(() => writes).toBeGreaterThanOrEqual(before + WRITES_BETWEEN);
       expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
       if (old) cluster.member(name).process.spec.program = round === 0 ? KEEL_PROGRAM : old;
       await cluster.restart(name);

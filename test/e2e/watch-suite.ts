@@ -22,7 +22,7 @@ import { missing } from '../support/programs/binaries.js';
 import type { Cluster } from '../support/servers/cluster.js';
 import { withCluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
-import { PATIENCE_MS } from '../support/time/until.js';
+import { PATIENCE_MS, until } from '../support/time/until.js';
 import { defaultSeed } from '../support/vitest/slow.js';
 import { skipFor } from '../support/vitest/tiers.js';
 
@@ -310,19 +310,29 @@ class Writer {
   }
 }
 
+interface Sizes {
+  readonly kills: number;
+  /** Revisions that are written while a killed member is down. */
+  readonly revisionsMissed: number;
+  /** Revisions that a compaction leaves. */
+  readonly kept: number;
+}
+
 /** Kills a member, leaves it down while the others' logs go on past it, and starts it again: it gets a snapshot. */
-async function killAndRestartMember(cluster: Cluster, until: number, downMs: number): Promise<number> {
-  let kills = 0;
-  for (let n = 0; Date.now() < until; n++) {
+async function killAndRestartMember(
+  cluster: Cluster,
+  writer: Writer,
+  { kills, revisionsMissed }: Sizes,
+): Promise<void> {
+  for (let n = 0; n < kills; n++) {
     await sleep(500);
     const leader = await cluster.leader().catch(() => 'm1');
     const name = n % 2 === 0 ? cluster.names.find((other) => other !== leader)! : leader;
     await cluster.kill9(name);
-    kills++;
-    await sleep(downMs);
+    const goal = writer.last + revisionsMissed;
+    await until(() => writer.last >= goal, `${revisionsMissed} revisions while ${name} is down`, 2 * PATIENCE_MS);
     await cluster.restart(name);
   }
-  return kills;
 }
 
 function anySpec(rng: Rng, n: number): Spec {
@@ -345,13 +355,14 @@ function anySpec(rng: Rng, n: number): Spec {
  * that loses its member goes on with another where it was. Each must have been told of every change that it asked for,
  * once, in order, a revision's all together, with what it replaced; and no progress may have run ahead.
  */
-export function watchTest(seconds: number): void {
+export function watchTest(sizes: Sizes): void {
+  const { kills, revisionsMissed, kept } = sizes;
   const reason = missing('keel');
   if (reason) console.warn(`SKIPPED 200 watchers: ${reason}`);
   const seed = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
   it(
-    `200 watchers for ${seconds} s (KEEL_FC_SEED=${seed})`,
-    { ...skipFor(reason), timeout: seconds * 1000 + 90_000 },
+    `200 watchers through ${kills} kills (KEEL_FC_SEED=${seed})`,
+    { ...skipFor(reason), timeout: kills * 60_000 + 240_000 },
     () =>
       withCluster(
         {
@@ -371,19 +382,22 @@ export function watchTest(seconds: number): void {
             return new Stream(cluster, watchers, s % 3 === 0, rng);
           });
           streams.push(new Stream(cluster, [all], false, rng));
-          const kept = seconds < 30 ? 40 : 300;
           const writer = new Writer(cluster, rng, kept, all);
           const running = [...streams.map((stream) => stream.run()), writer.run()];
-          const kills = await killAndRestartMember(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
+          await killAndRestartMember(cluster, writer, sizes);
           writer.stopped = true;
           await running.at(-1);
           // Write once more, so that the watchers have an event to wait for.
           const end = new Writer(cluster, rng, kept, all);
           while (!(await end.write()));
           const watchers = streams.flatMap((stream) => stream.watchers);
-          for (const until = Date.now() + PATIENCE_MS; watchers.some(({ next }) => next <= end.last); await sleep(50)) {
+          for (
+            const deadline = Date.now() + PATIENCE_MS;
+            watchers.some(({ next }) => next <= end.last);
+            await sleep(50)
+          ) {
             const late = watchers.filter(({ next }) => next <= end.last).length;
-            if (Date.now() > until) {
+            if (Date.now() > deadline) {
               const where = streams.map((stream) => stream.toString(end.last)).filter((text) => text !== '');
               throw new Error(`${late} watchers have not heard of revision ${end.last}: ${where.join('; ')}`);
             }
@@ -409,11 +423,10 @@ export function watchTest(seconds: number): void {
           console.log(
             `${all.told.size} revisions, ${writer.compactions} compactions, ${kills} kills, ${installs} snapshots installed, ${gaps} ended by a compaction, ${progress} times progress`,
           );
-          expect(all.told.size).toBeGreaterThan(seconds * 5);
+          expect(all.told.size).toBeGreaterThanOrEqual(kills * revisionsMissed);
           expect(writer.compactions).toBeGreaterThan(0);
-          expect(kills).toBeGreaterThan(0);
           expect(progress).toBeGreaterThan(0);
-          if (seconds >= 30) expect(installs.some((count) => count > 0)).toBe(true);
+          expect(installs.some((count) => count > 0)).toBe(true);
         },
       ),
   );

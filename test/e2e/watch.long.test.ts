@@ -1,4 +1,5 @@
 import { describe } from 'vitest';
 import { watchTest } from './watch-suite.js';
 
-describe('watchers lose no event in a long run with faults', () => watchTest(60));
+describe('watchers lose no event in a long run with faults', () =>
+  watchTest({ kills: 12, revisionsMissed: 800, kept: 300 }));

@@ -26,6 +26,8 @@ and after one \`keelctl limit\`. The exit code is 1 if the last is more than twi
 const FLOOD_ADDRESS = '127.0.0.7';
 const STORE = { keys: 20_000, keyBytes: 20, valueBytes: 200, leases: 0, leasedKeys: 0, revisions: 0, changes: 0 };
 const PAUSE_MS = 5;
+/** A measurement goes on after its time until it has this many samples. */
+const SAMPLES_MIN = 10;
 /** Time for a flood to build up, and for the calls that were admitted before the limit to end. */
 const SETTLE_MS = 2000;
 
@@ -41,7 +43,7 @@ async function mediansOf(client: H2Client, seconds: number): Promise<Medians> {
   };
   const gets: number[] = [];
   const puts: number[] = [];
-  for (const end = performance.now() + 1000 * seconds; performance.now() < end; ) {
+  for (const end = performance.now() + 1000 * seconds; performance.now() < end || gets.length < SAMPLES_MIN; ) {
     puts.push(await timed(KV.Put.path, KV.Put.request.encode({ key: POLITE_KEY, value: Buffer.from('x') })));
     gets.push(await timed(KV.Range.path, KV.Range.request.encode({ key: POLITE_KEY })));
   }

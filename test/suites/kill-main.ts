@@ -4,7 +4,7 @@ import { summaryOf } from '../support/chaos/report.js';
 import { runScenario } from '../support/chaos/run.js';
 import { drawnKills } from '../support/chaos/scenarios/drawn-kills.js';
 import { missing } from '../support/programs/binaries.js';
-import { suiteArgs } from './suite-args.js';
+import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- kill [--cycles N] [--lossy half|all|none] [--seed S] [--clients N] [--dir DIR]
 
@@ -59,11 +59,11 @@ function parse() {
   const { lossy, dir } = values;
   if (lossy !== 'half' && lossy !== 'all' && lossy !== 'none') throw new Error(`--lossy ${lossy}`);
   return {
-    cycles: count('cycles', values.cycles),
+    cycles: positive('cycles', values.cycles),
     lossy,
     seed: count('seed', values.seed),
     clients: count('clients', values.clients),
-    perEpoch: count('per-epoch', values['per-epoch']),
+    perEpoch: positive('per-epoch', values['per-epoch']),
     baseDir: dir,
   } as const;
 }

@@ -110,6 +110,7 @@ async function main({ limit, load, size, durationMs, hasSnapshots, rate }: Retur
       ...(running ? [] : [`${name} has ended`]),
       ...((peaks[i] as number) < limit / 2 ** 20 ? [] : [`${name} took ${peaks[i]} MiB`]),
     ]);
+    if (calls === 0) problems.push('no call has succeeded');
     if (hasSnapshots && snapshots === 0) problems.push('no member received a snapshot; raise --minutes or --rate');
     for (const [message, count] of failures) process.stdout.write(`${count} calls failed: ${message}\n`);
     for (const problem of problems) process.stdout.write(`PROBLEM ${problem}\n`);

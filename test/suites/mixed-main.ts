@@ -8,7 +8,7 @@ import { runCatchUp } from '../support/mixed/away.js';
 import type { StoreKind } from '../support/programs/binaries.js';
 import { etcdctlBinary, missing } from '../support/programs/binaries.js';
 import { corruptionChecks } from '../support/servers/cluster/etcd-flags.js';
-import { suiteArgs } from './suite-args.js';
+import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- mixed [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
 
@@ -62,7 +62,7 @@ async function main(): Promise<number> {
     move: async () => void (failures += await moves(false, seed)),
     secure: async () => void (failures += await moves(true, seed)),
     kills: async () => {
-      for (const kinds of clusters) failures += await kills(kinds, 60 * Number(values.minutes), seed);
+      for (const kinds of clusters) failures += await kills(kinds, 60 * positive('minutes', values.minutes), seed);
     },
     away: async () => {
       const reports = await runCatchUp(Number(values.entries), say);

@@ -20,17 +20,20 @@ const call = (path: string): Header[] => [
 
 export interface Sizes {
   readonly keys: number;
-  /** Duration of the back-to-back big ranges. */
-  readonly rangeMs: number;
+  /** The number of back-to-back big ranges. */
+  readonly ranges: number;
   /** Bound on the p99 latency of the well-behaved client, in ms. */
   readonly p99Ms: number;
-  readonly loadMs: number;
+  /** The heavy load lasts until this many puts have succeeded, and the leases have outlived their TTL several times. */
+  readonly putsMin: number;
 }
 
+/** With their pauses, these renewals take more than three times the TTL. */
+const RENEWALS = 60;
 const told = process.env.KEEL_ATTACK_REPORT === '1';
 
 /** Tests of heavy but legitimate clients that share a member with light ones. */
-export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
+export function neighbourSuite({ keys, ranges, p99Ms, putsMin }: Sizes): void {
   describe('a member that serves huge ranges', () => {
     let victim: Cluster;
 
@@ -54,9 +57,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       reader.write(windowUpdate(0, 0x7fff0000 - 65_535));
       const request = encode('RangeRequest', { key: Buffer.from('k'), range_end: Buffer.from('l'), ...more });
       const enough = keys * 12;
-      const until = Date.now() + rangeMs;
-      let ranges = 0;
-      for (let id = 1; Date.now() < until; id += 2, ranges++) {
+      for (let id = 1; id < 2 * ranges; id += 2) {
         const before = reader.bytes;
         reader.write(headers(id, call('KV/Range')), data(id, message(request), true));
         await reader.until(() => reader.bytes - before > enough);
@@ -68,7 +69,6 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
         console.log(
           `${ranges} ranges of ${keys} keys: alone ${JSON.stringify(alone)}, beside ${JSON.stringify(beside)}`,
         );
-      expect(ranges).toBeGreaterThan(0);
       expect(beside.p99Ms).toBeLessThan(p99Ms);
     });
   });
@@ -107,9 +107,8 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
         const granted = await client.run({ kind: 'grant', lease: leases[n] as string, ttl: 5e6 } as never, 10_000);
         expect(granted).toMatchObject({ ok: true });
       }
-      const end = Date.now() + loadMs;
       let slowest = 0;
-      while (Date.now() < end) {
+      for (let round = 0; round < RENEWALS || puts < putsMin; round++) {
         const start = performance.now();
         const kept = await Promise.all(clients.map((client, n) => client.keepAlive(leases[n] as string, 10_000)));
         slowest = Math.max(slowest, performance.now() - start);
@@ -121,7 +120,6 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       await Promise.all(loads);
       if (told)
         console.log(`${puts} puts, slowest renewal ${Math.round(slowest)} ms, refused ${JSON.stringify([...refused])}`);
-      expect(puts).toBeGreaterThan(100);
       expect([...refused.keys()].filter((text) => text !== 'etcdserver: too many requests')).toEqual([]);
       for (const client of clients) client.close();
     });

@@ -9,6 +9,8 @@ import { targetNamed } from './targets.js';
 
 /** Code that reports its coverage is so many times slower. */
 const INSTRUMENTED_COST = 20;
+/** A target gets this many inputs even if its time is over. */
+const INPUTS_MIN = 100;
 
 const job = JSON.parse(process.env.KEEL_FUZZ_JOB!) as Job;
 const target = targetNamed(job.name);
@@ -48,15 +50,16 @@ async function finish(tally: Tally): Promise<never> {
 await target.open?.();
 const cpuAtStart = process.cpuUsage();
 const end = performance.now() + job.seconds * 1000;
+const goesOn = ({ inputs }: Tally): boolean => inputs < INPUTS_MIN || performance.now() < end;
 const tally: Tally = { inputs: 0, accepted: 0, findings: [] };
 
 /** Entry point for Jazzer.js, which loads this module with `--guided`. */
 export async function fuzz(input: Buffer): Promise<void> {
-  if (performance.now() >= end) await finish(tally);
+  if (!goesOn(tally)) await finish(tally);
   await count(tally, recorded, Buffer.from(input));
 }
 
 if (job.replay !== undefined) {
   await count(tally, recorded, readFileSync(job.replay));
   await finish(tally);
-} else if (!job.guided) await finish(await fuzzBlindly(recorded, job.seed, () => performance.now() < end));
+} else if (!job.guided) await finish(await fuzzBlindly(recorded, job.seed, goesOn));

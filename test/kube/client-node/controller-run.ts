@@ -52,11 +52,19 @@ async function define(config: KubeConfig): Promise<void> {
   }, 'the definition is served');
 }
 
+interface Work {
+  /** The numbers of Sails that are created, and of changes to them. */
+  readonly creates: number;
+  readonly changes: number;
+  /** The kills go on until the writes have ended, and until there were this many. */
+  readonly killsMin: number;
+}
+
 /**
  * Two replicas of a controller, on two API servers, over three members whose leader is killed again and again, while
  * Sails are made and changed. @returns a line of what happened
  */
-export async function runController(seconds: number): Promise<string> {
+export async function runController({ creates, changes, killsMin }: Work): Promise<string> {
   const cluster = await Cluster.start({ kind: 'keel', size: 3 });
   const servers: Server[] = [];
   const replicas: Controller[] = [];
@@ -71,8 +79,6 @@ export async function runController(seconds: number): Promise<string> {
     replicas.push(...configs.map((one, i) => new Controller(`replica-${i}`, one, journal)));
     for (const replica of replicas) replica.start();
 
-    const began = performance.now();
-    const running = () => performance.now() - began < seconds * 1000;
     const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     const sizes = new Map<string, number>();
     let refused = 0;
@@ -93,10 +99,10 @@ export async function runController(seconds: number): Promise<string> {
     /** However slow the machine is: no more than the controller can do. */
     const pace = async (ms: number) => {
       await sleep(ms);
-      while (running() && (replicas.find(({ leading }) => leading)?.todo ?? 0) > 10) await sleep(50);
+      await until(() => (replicas.find(({ leading }) => leading)?.todo ?? 0) <= 10, 'the controller catches up');
     };
     const create = async () => {
-      for (let i = 0; running(); i++) {
+      for (let i = 0; i < creates; i++) {
         const name = `sail-${i}`;
         const body = { apiVersion: `${GROUP}/v1`, kind: 'Sail', metadata: { name }, spec: { size: i } };
         await insist(() => custom.createNamespacedCustomObject({ ...SAILS, body }), [409]);
@@ -106,7 +112,7 @@ export async function runController(seconds: number): Promise<string> {
     };
     const merge = setHeaderOptions('Content-Type', PatchStrategy.MergePatch);
     const change = async () => {
-      for (let i = 0; running(); i++) {
+      for (let i = 0; i < changes; i++) {
         await pace(150);
         const names = [...sizes.keys()];
         const name = names[(i * 7) % names.length];
@@ -117,9 +123,9 @@ export async function runController(seconds: number): Promise<string> {
       }
     };
     let kills = 0;
+    let isWriting = true;
     const kill = async () => {
-      // A busy machine needs longer for the least number of kills.
-      while (performance.now() - began < (seconds - 2) * 1000 || kills < Math.floor(seconds / 6)) {
+      while (isWriting || kills < killsMin) {
         await sleep(1000);
         const leader = await cluster.leader();
         await cluster.kill9(leader);
@@ -133,11 +139,12 @@ export async function runController(seconds: number): Promise<string> {
     const leaseWatch = await watchLease(config, (holder, transitions) => holders.push(`${transitions} ${holder}`));
     // One replica goes silent in the middle: the other has to take over.
     const depose = async () => {
-      await sleep((seconds * 1000) / 2);
+      while (isWriting && sizes.size < creates / 2) await sleep(100);
       await until(() => replicas.some(({ leading }) => leading), 'a leader to depose');
       await replicas.find(({ leading }) => leading)!.stop();
     };
-    await Promise.all([depose(), create(), change(), kill()]);
+    const writes = Promise.all([create(), change()]).finally(() => (isWriting = false));
+    await Promise.all([depose(), writes, kill()]);
 
     const children = async (): Promise<V1ConfigMap[]> =>
       (await core.listNamespacedConfigMap({ namespace: NAMESPACE, labelSelector: 'sail' })).items;
@@ -190,7 +197,7 @@ export async function runController(seconds: number): Promise<string> {
       .makeApiClient(CoordinationV1Api)
       .readNamespacedLease({ name: 'sail-controller', namespace: NAMESPACE });
     return (
-      `${seconds} s: the store's leader killed ${kills} times; ${sails.length} Sails, each with its child, ` +
+      `The store's leader killed ${kills} times; ${sails.length} Sails, each with its child, ` +
       `${journal.made.length} made, the last ${caughtUpMs} ms after the end; the controller's leader changed ${lease.spec!.leaseTransitions} times, ` +
       `${reigns.length} reigns; ${refused} refusals heard by clients, ${journal.errors} by the controller`
     );

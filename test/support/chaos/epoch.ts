@@ -4,6 +4,7 @@ import type { Kv, LogRevision, ModelState, OpRecord, Violation } from '../../../
 import { applyEvents, checkHistory, checkSameLogs, checkWatch, emptyModel } from '../../../src/sim/history/index.js';
 import type { Cluster } from '../servers/cluster.js';
 import { sleep } from '../servers/member-process.js';
+import { until } from '../time/until.js';
 import { upTo } from './up-to.js';
 import { Watchers } from './watchers.js';
 import type { WorkloadOptions } from './workload.js';
@@ -56,6 +57,15 @@ export class Epoch {
     this.#workload = new Workload(cluster, { firstId: began.nextId, ...options });
     this.#watchers = new Watchers(cluster, began.state.revision, options.user);
     this.#workload.start(clients, seed);
+  }
+
+  /** Waits until this many operations of the epoch have succeeded. */
+  async untilAcknowledged(count: number): Promise<void> {
+    const acknowledged = (): number => this.#workload.counts().ok;
+    await until(
+      () => acknowledged() >= count,
+      () => `${count} acknowledged operations; there are ${acknowledged()}`,
+    );
   }
 
   /** Ends the clients without a check, after a failure. What they saw is written down. */

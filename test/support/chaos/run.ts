@@ -50,7 +50,8 @@ class Run {
   /** @returns whether another cycle is due in a stretch that ends with `lastCycle` */
   goesOn(lastCycle: number): boolean {
     const { faults, seconds, cycles = seconds === undefined ? faults.length : ALL } = this.#scenario;
-    if (this.report.violations.length > 0 || performance.now() > (this.#deadline ?? ALL)) return false;
+    const isLate = this.report.cycles > 0 && performance.now() > (this.#deadline ?? ALL);
+    if (this.report.violations.length > 0 || isLate) return false;
     return this.report.cycles < Math.min(cycles, lastCycle);
   }
 
@@ -80,13 +81,14 @@ class Run {
 
   async #playEpoch(scene: Scene, began: EpochEnd, lastCycle: number): Promise<EpochEnd> {
     const { report } = this;
-    const { beforeEpoch = [], traffic, faults, checks, seconds = ALL } = this.#scenario;
+    const { beforeEpoch = [], traffic, faults, checks, seconds = ALL, acknowledgedPerCycle = 200 } = this.#scenario;
     for (const step of beforeEpoch) await step(scene);
     this.#deadline ??= performance.now() + 1000 * seconds;
     const epoch = new Epoch(scene.cluster, began, traffic, this.#rng.u32());
     try {
-      while (this.goesOn(lastCycle)) {
+      for (let cycle = 1; this.goesOn(lastCycle); cycle++) {
         await faults[report.cycles % faults.length]!(scene);
+        await epoch.untilAcknowledged(cycle * acknowledgedPerCycle);
         report.cycles++;
         if (scene.nemesis.hasLossyDisks) report.lossyCycles++;
       }

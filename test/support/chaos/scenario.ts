@@ -19,8 +19,10 @@ export interface Scenario {
   readonly checks: readonly Step[];
   /** The run ends after so many cycles. Default: one for each fault, or no limit if `seconds` is given. */
   readonly cycles?: number;
-  /** No cycle begins later than this after the first one. */
+  /** No cycle begins later than this after the first one. It is for suites: a test gives `cycles`. */
   readonly seconds?: number;
+  /** A cycle ends only when its epoch has this many acknowledged operations for each of its cycles. Default 200. */
+  readonly acknowledgedPerCycle?: number;
   /** Default: all. */
   readonly cyclesPerEpoch?: number;
   /** Default: all. */

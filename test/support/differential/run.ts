@@ -11,8 +11,6 @@ export interface DifferentialOptions {
   readonly seed: number;
   /** Replays a single history: the path that a failing run printed. */
   readonly path?: string;
-  /** ms after which no further history is begun. Default: none. */
-  readonly limitMs?: number;
   /** ms that shrinking may take. Default: 2 minutes. */
   readonly shrinkMs?: number;
   readonly progress?: (counts: Counts) => void;
@@ -33,9 +31,8 @@ const histories = fc.array(anyOperation, { minLength: 1, maxLength: LENGTH_MAX, 
 /** Random histories, one after the other, until so many steps have been taken or two answers differ. */
 export async function runDifferential(options: DifferentialOptions): Promise<DifferentialReport> {
   const counts: Counts = { operations: 0, known: new Map(), refused: 0 };
-  const until = Date.now() + (options.limitMs ?? Number.POSITIVE_INFINITY);
   let pair: Pair | null = null;
-  const over = (): boolean => counts.operations >= options.operations || Date.now() > until;
+  const over = (): boolean => counts.operations >= options.operations;
   const property = fc.asyncProperty(histories, async (operations: Operation[]) => {
     if (over()) return;
     // The same pair serves all histories, as long as nothing differs.

@@ -35,11 +35,11 @@ export class Faults {
     this.#tell = tell;
   }
 
-  /** Resolves when the time is over and all run again. */
+  /** Draws as many faults as fit into `ms` on average, however long they take here. It resolves when all processes run again. */
   async run(ms: number): Promise<void> {
     const members = this.#cluster.store.members.map((member) => member.process);
     const { kubes } = this.#cluster;
-    for (const end = Date.now() + ms; Date.now() < end; ) {
+    for (let left = Math.ceil(ms / (this.#pace * BETWEEN_MS)); left > 0; left--) {
       this.#revive();
       const dice = this.#random(100);
       if (dice < 25) this.#one(members);
@@ -47,8 +47,7 @@ export class Faults {
       else if (dice < 90) this.#one(kubes);
       else if (dice < 95) this.#all(kubes);
       else this.#all([...members, ...kubes]);
-      const pause = this.#pace * (BETWEEN_MS / 2 + this.#random(BETWEEN_MS));
-      await sleep(Math.min(pause, Math.max(0, end - Date.now())));
+      await sleep(this.#pace * (BETWEEN_MS / 2 + this.#random(BETWEEN_MS)));
     }
     await Promise.all(this.#open);
     await this.#cluster.heal();

@@ -17,7 +17,7 @@ import { Workload } from './workload.js';
 
 export interface KubeChaosOptions extends ChaosClusterOptions {
   readonly seed: number;
-  /** Duration of the faults. */
+  /** The duration of the faults on a quiet machine, which decides their number. */
   readonly chaosMs: number;
   readonly deployments: number;
   readonly statefulSets: number;

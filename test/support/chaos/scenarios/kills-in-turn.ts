@@ -4,7 +4,7 @@ import { hasCleanLogs } from '../checks.js';
 import type { Scenario, Scene, Step } from '../scenario.js';
 
 /** Kills each role in turn, and lets a paused leader wake up in the past. The cluster must have a leader before each fault. */
-export function killsInTurn(cluster: ClusterOptions, seconds: number): Scenario {
+export function killsInTurn(cluster: ClusterOptions, cycles: number): Scenario {
   return {
     cluster: { electionMs: 500, ...cluster },
     traffic: { clients: 9, deadlineMs: 1500 },
@@ -16,7 +16,8 @@ export function killsInTurn(cluster: ClusterOptions, seconds: number): Scenario 
       pauseLeader,
     ],
     checks: [hasCleanLogs],
-    seconds,
+    cycles,
+    acknowledgedPerCycle: 500,
   };
 }
 

@@ -36,6 +36,7 @@ export function move({ to, secure, clients = 50, perSecond = 500, size = 3 }: Mo
     faults: to.map(replaceAllWith),
     checks: [hasVersionOfEtcd],
     cyclesPerEpoch: 1,
+    acknowledgedPerCycle: 5 * perSecond,
   };
 }
 
