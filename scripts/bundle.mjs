@@ -1,7 +1,7 @@
 /**
  * `node scripts/bundle.mjs DIST`: packs the programs into few files in place of the many that the compiler made of them:
  * reading and linking those takes longer than a command of keelctl itself, and half of a member's start. What a command
- * alone needs stays in a file of its own. Dependencies are not packed, so that `npm update` brings their fixes.
+ * alone needs stays in a file of its own. Dependencies are not packed, so that a user can update them.
  */
 import { copyFileSync, rmSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';

@@ -23,6 +23,6 @@ test('KEEL_TRICKS_OFF accepts the name of a removed trick without a warning', ()
 });
 
 test('the page of tricks has a row for each switch, and for no other', () => {
-  const page = readFileSync('src/base/README.md', 'utf8');
+  const [page = ''] = readFileSync('src/base/README.md', 'utf8').split('## Without a switch');
   expect(page.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm)?.sort()).toEqual([...TRICKS].sort());
 });
