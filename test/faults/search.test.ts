@@ -57,6 +57,15 @@ describe('the threads of the fault search', () => {
     });
   });
 
+  test('fail if a long search has never reached a rule, which a short search may miss', async () => {
+    const code = 'port.postMessage({ passed: Array(20).fill({ counts: {}, reached: { common: 1, rare: 0 } }) });';
+    expect(await searchWith(code, { runs: 20 })).toBeNull();
+    expect(await searchWith(code, { runs: 1000 })).toMatchObject({
+      verdict: 'a rule of raft alone was never reached',
+      report: 'None of 1000 runs has reached these rules:\n  rare',
+    });
+  });
+
   test('report a failure before it is shrunk, and keep it if the shrinking never finishes', async () => {
     const reports: string[] = [];
     const failure = await searchWith("port.postMessage({ failed: 'two leaders' }); port.unref();", {
