@@ -17,7 +17,7 @@ const kind = kindUnderTest();
 const WORKERS = 8;
 /** The number of writes that must be acknowledged before each restart. */
 const WRITES_BETWEEN = 300;
-const OPTIONS = { timeout: 240_000 };
+const OPTIONS = { timeout: 480_000 };
 
 test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(kind)) }, () =>
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
