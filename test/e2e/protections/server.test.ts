@@ -29,6 +29,13 @@ test('keel server listens only on the addresses of its URLs', needsSystem('loopb
   expect(await answersAt('127.0.0.2')).not.toContain(true);
 });
 
+test('every port closes a connection that does not finish its handshake', async () => {
+  await using server = await startServer({ hasTls: true, flags: ['--auto-tls', '--peer-auto-tls'] });
+  const sockets = Object.values(server.ports).map((port) => connect(port, '127.0.0.1').on('error', () => {}));
+  for (const socket of sockets) socket.resume();
+  await expect.poll(() => sockets.map(({ closed }) => closed)).not.toContain(false);
+});
+
 test('every flag of keel server for security or authentication has a row', () => {
   const own = OWN.filter(({ name }) => /^(auth|audit)-|cert|password|limits/.test(name));
   const names = [...SECURITY, ...AUTH, ...own].filter(({ inert }) => inert === undefined).map(({ name }) => name);

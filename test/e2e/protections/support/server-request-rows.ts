@@ -14,6 +14,7 @@ import type { PortName, Server } from './server.js';
 import type { Attempt, Protection } from './table.js';
 
 const PASSWORD = 'the first password';
+const PROFILE = '/debug/pprof/heap?seconds=1';
 const REFLECTION = {
   path: '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
   clientStreaming: true,
@@ -75,7 +76,7 @@ const asRoot =
     return canRead(client, 'root');
   };
 
-/** Adds a user who may read from a to c, and logs it in. */
+/** Adds a user who may read from a to b and from b to c, and logs it in. */
 async function addReader(client: RawClient, name: string): Promise<void> {
   await client.login('root', PASSWORD);
   await client.ask(Auth.UserAdd, { name, password: name }, 'root');
@@ -217,8 +218,14 @@ export function requestRows(dir: string): Protection<Server>[] {
       rejects: [
         ...['/v3/kv/range', '/v3beta/kv/range', '/debug/vars'].map((path) => fromPage(site, path)),
         http('/debug/vars', { port: 'metrics', headers: { origin: site } }),
-        http('/debug/pprof/heap?seconds=1'),
+        http(PROFILE),
       ],
+    },
+    {
+      title: '--enable-pprof serves profiles, but not to the pages of other sites',
+      flags: ['--enable-pprof'],
+      admits: [http(PROFILE)],
+      rejects: [fromPage(site, PROFILE)],
     },
     {
       title: 'the metrics port serves the status pages, and not the API',

@@ -3,12 +3,15 @@
  * both ports are tried. So a member fails here if it takes one flag for the other.
  */
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import type { ConnectionOptions, TlsOptions } from 'node:tls';
+import { connect as connectTls } from 'node:tls';
 import { Auth, Cluster, UserAddOptions } from '../../../../src/base/wire/index.js';
-import { RawClient } from '../../../support/clients/raw-client.js';
 import type { CertFiles } from '../../../support/tls/certificates.js';
 import { Authority } from '../../../support/tls/certificates.js';
 import { asSystemCa, isAnswered, listenAs, pemsOf, respondsToHttp } from '../../../support/tls/ends.js';
@@ -16,6 +19,7 @@ import type { PortName, Server } from './server.js';
 import type { Attempt, Protection } from './table.js';
 
 const YEAR_MS = 365 * 24 * 3_600_000;
+const SITE = 'https://app.example';
 const AES_128 = 'ECDHE-ECDSA-AES128-GCM-SHA256';
 const AES_256 = 'ECDHE-ECDSA-AES256-GCM-SHA384';
 
@@ -34,6 +38,19 @@ const withoutTls =
   (port: PortName): Attempt<Server> =>
   ({ ports }) =>
     respondsToHttp(connect(ports[port], '127.0.0.1'));
+
+/** Tells whether the member completes a second handshake on one connection, in which a client could show another certificate. */
+const renegotiates =
+  (port: PortName, files: CertFiles): Attempt<Server> =>
+  async ({ ports }) => {
+    const options = { ...pemsOf(files), maxVersion: 'TLSv1.2', rejectUnauthorized: false } as const;
+    const socket = connectTls(ports[port], '127.0.0.1', options);
+    await once(socket, 'secureConnect');
+    return new Promise<boolean>((resolve) => {
+      socket.on('error', () => {}).on('close', () => resolve(false));
+      socket.resume().renegotiate({}, (err) => resolve(!err));
+    }).finally(() => socket.destroy());
+  };
 
 /** Adds a learner with this certificate, and tells whether the member sends it anything. */
 const dialedPeer =
@@ -67,6 +84,23 @@ const afterCopying =
     return attempt(server);
   };
 
+const USER_LIST = { ':path': '/etcdserverpb.Auth/UserList', 'content-type': 'application/grpc', te: 'trailers' };
+
+/** Turns authentication on, and tells whether a request over HTTP/2 gets the users with this certificate and no token. */
+const listsUsers =
+  (files: CertFiles, headers: Record<string, string> = USER_LIST): Attempt<Server> =>
+  async ({ client, ports }) => {
+    await client.ask(Auth.UserAdd, { name: 'root', options: UserAddOptions.make({ noPassword: true }) });
+    await client.ask(Auth.UserGrantRole, { user: 'root', role: 'root' });
+    await client.ask(Auth.AuthEnable, {});
+    const session = connectHttp2(`https://127.0.0.1:${ports.client}`, { ...pemsOf(files), rejectUnauthorized: false });
+    // An empty gRPC message is a prefix of five zeros.
+    const body = headers['content-type'] === 'application/grpc' ? Buffer.alloc(5) : '{}';
+    const response = await text(session.request({ ':method': 'POST', ...headers }).end(body));
+    session.destroy();
+    return response.includes('root');
+  };
+
 const generatedFor = (side: 'client' | 'peer', { dir }: Server): Buffer =>
   readFileSync(join(dir, 'data', 'fixtures', side, 'cert.pem'));
 
@@ -85,7 +119,7 @@ const isValidAfter =
 export function tlsRows(ca: Authority): Protection<Server>[] {
   const otherCa = Authority.make('other ca', join(ca.dir, 'other'));
   const issue = (name: string, by = ca): CertFiles =>
-    by.issue(name, { commonName: name, hosts: ['127.0.0.1', 'localhost', `${name}.test`] });
+    by.issue(name, { commonName: name, hosts: ['127.0.0.1', `${name}.test`] });
   const [own, ann, bob, root] = [issue('own'), issue('ann'), issue('bob'), issue('root')];
   const [otherOwn, stranger] = [issue('own', otherCa), issue('stranger', otherCa)];
   const elsewhere = ca.issue('elsewhere', { commonName: 'elsewhere', hosts: ['127.0.0.2'] });
@@ -106,18 +140,6 @@ export function tlsRows(ca: Authority): Protection<Server>[] {
     [changing.ca]: otherCa.caFile,
     [changing.crl]: otherCa.revoke('later.crl', [readFileSync(revokedStranger.cert, 'utf8')]),
   });
-
-  /** Turns authentication on, and tells whether root's request succeeds with this certificate and no token. */
-  const actsAsRoot =
-    (files: CertFiles): Attempt<Server> =>
-    async ({ client, ports }) => {
-      await client.ask(Auth.UserAdd, { name: 'root', options: UserAddOptions.make({ noPassword: true }) });
-      await client.ask(Auth.UserGrantRole, { user: 'root', role: 'root' });
-      await client.ask(Auth.AuthEnable, {});
-      const overTls = new RawClient(`localhost:${ports.client}`, { ...trusting(ca), ...pemsOf(files) });
-      const { ok } = await overTls.ask(Auth.UserList, {}).finally(() => overTls.close());
-      return ok;
-    };
 
   return [
     {
@@ -144,8 +166,8 @@ export function tlsRows(ca: Authority): Protection<Server>[] {
       title: "--client-cert-auth alone requires a certificate of the system's CAs from clients, and none from peers",
       flags: [...pairs, '--client-cert-auth'],
       env: asSystemCa(ca),
-      admits: [...atClientPorts(ann), at('peer', null), actsAsRoot(root)],
-      rejects: [...atClientPorts(null), ...atClientPorts(stranger), actsAsRoot(ann)],
+      admits: [...atClientPorts(ann), at('peer', null), listsUsers(root)],
+      rejects: [...atClientPorts(null), ...atClientPorts(stranger), listsUsers(ann)],
     },
     {
       title:
@@ -156,10 +178,20 @@ export function tlsRows(ca: Authority): Protection<Server>[] {
       rejects: [at('peer', null), ...asPeer(stranger), withoutTls('peer')],
     },
     {
+      title: "a certificate is no login at the JSON gateway, or for a request that another server's gateway forwards",
+      flags: [...mutual, '--client-cert-auth', `--cors=${SITE}`],
+      admits: [listsUsers(root)],
+      rejects: [
+        listsUsers(root, { ':path': '/v3/auth/user/list' }),
+        listsUsers(root, { ':path': '/v3/auth/user/list', origin: SITE }),
+        listsUsers(root, { ...USER_LIST, 'grpcgateway-accept': '*/*' }),
+      ],
+    },
+    {
       title: 'without --client-cert-auth, the name in a certificate is no user',
       flags: [...mutual, '--peer-client-cert-auth'],
       admits: atClientPorts(root),
-      rejects: [actsAsRoot(root)],
+      rejects: [listsUsers(root)],
     },
     {
       title: '--client-crl-file and --peer-crl-file each reject only the certificates on their own list',
@@ -237,6 +269,12 @@ export function tlsRows(ca: Authority): Protection<Server>[] {
       flags: [...mutual, '--peer-auto-tls'],
       admits: asPeer(ann),
       rejects: asPeer(stranger),
+    },
+    {
+      title: 'TLS 1.2 is accepted by default, but without renegotiation',
+      flags: mutual,
+      admits: everywhere(ann, { maxVersion: 'TLSv1.2' }),
+      rejects: [renegotiates('client', ann), renegotiates('peer', ann)],
     },
     {
       title: '--tls-min-version holds on every port, and towards peers',
