@@ -59,8 +59,9 @@ test('each key of --backup-encrypt-to restores the cluster, to the newest state 
   await backedUp(lost.cluster, lastRevision);
   await lost.cluster.kill9('m1');
 
+  const otherKey = await generateIdentity();
   const restore = (identity: string, ...flags: string[]) => {
-    writeFileSync(join(dir, 'key'), identity);
+    writeFileSync(join(dir, 'key'), `${otherKey}\n${identity}\n`);
     return startMember('--auto-rejoin', `--restore-from=${url}`, `--restore-identity-file=${dir}/key`, ...flags);
   };
   const newest = await restore(identities[0]!);

@@ -2,6 +2,7 @@
 /** A member whose peer is gone gives no response that may be stale, unless the request allows that. */
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { KeelClient } from '../../src/client/index.js';
 import { encode, methodOf } from '../support/clients/etcd-proto.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { PATIENCE_MS, untilPasses } from '../support/time/until.js';
@@ -28,6 +29,12 @@ const NEED_QUORUM: Request[] = [
   ['KV/Put', 'kv/put', { key: 'other' }],
   ['KV/DeleteRange', 'kv/deleterange', { key: 'absent' }],
   ['Lease/LeaseGrant', 'lease/grant', { TTL: 600 }],
+  ['Lease/LeaseKeepAlive', '', { ID: 1 }],
+];
+
+const SETUP: Request[] = [
+  ['KV/Put', '', { key }],
+  ['Lease/LeaseGrant', '', { ID: 1, TTL: 3600 }],
 ];
 
 const SERIALIZABLE: Request[] = [
@@ -71,7 +78,7 @@ beforeAll(async () => {
   cluster = await Cluster.start({ size: 2 });
   survivor = await cluster.leader();
   // Each request succeeds while there is a quorum, so its later failure is not the test's own mistake.
-  for (const request of [['KV/Put', '', { key }] as Request, ...NEED_QUORUM]) {
+  for (const request of [...SETUP, ...NEED_QUORUM]) {
     await untilPasses(async () => expect(await send(request, PATIENCE_MS), request[0]).not.toContain(false));
   }
   await cluster.kill9(cluster.names.find((name) => name !== survivor)!);
@@ -85,6 +92,19 @@ test('without a quorum, no linearizable read and no write succeeds, by gRPC or a
 
 test('without a quorum, a serializable read succeeds, by gRPC and as JSON', async () => {
   for (const request of SERIALIZABLE) expect(await send(request, PATIENCE_MS), request[0]).not.toContain(false);
+});
+
+test('without a quorum, a request that requires a leader is rejected, from the client and as JSON', async () => {
+  const { clientUrl } = cluster.member(survivor);
+  const headers = { 'Grpc-Metadata-hasleader': 'true' };
+  const body = JSON.stringify({ key, serializable: true }, bytesInBase64);
+  await untilPasses(async () => {
+    const response = await fetch(`${clientUrl}/v3/kv/range`, { method: 'POST', headers, body });
+    expect(await response.json()).toMatchObject({ message: 'etcdserver: no leader' });
+  });
+  await using client = new KeelClient({ endpoints: clientUrl, requestTimeoutMs: PATIENCE_MS });
+  expect((await client.get(key, { serializable: true })).count).toBe(1);
+  await expect(client.get(key, { serializable: true, requireLeader: true, timeoutMs: IN_VAIN_MS })).rejects.toThrow();
 });
 
 test('without a quorum, /health and /readyz fail, and /livez passes', async () => {

@@ -109,6 +109,18 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test('says "live" only while a quorum confirms what it shows', async () => {
+    const [own, ...others] = world.cluster.names;
+    const page = await world.open('', own);
+    const live = page.getByText('live', { exact: true });
+    await live.waitFor(WAIT);
+    for (const name of others) await world.cluster.kill9(name);
+    onTestFinished(() => world.cluster.restart(...others));
+    await page.getByText('No quorum responds').waitFor(WAIT);
+    expect(await live.count()).toBe(0);
+    await page.close();
+  });
+
   test('causes no errors in the browser', () => {
     expect(world.browser.errors).toEqual([]);
   });

@@ -183,6 +183,7 @@ describe('an encrypted backup', () => {
     const verify = (...flags: string[]) => runKeelutl(['backup', 'verify', url, ...flags]);
     expect(await verify()).toMatchObject({ code: 0, err: expect.stringContaining('by their checksums alone') });
     expect(await verify('--identity', join(dir, 'key'))).toMatchObject({ code: 0, err: '' });
+    expect(await verify('-i', join(dir, 'other-key'), '-i', join(dir, 'key'))).toMatchObject({ code: 0, err: '' });
     expect(await verify('--identity', join(dir, 'other-key'))).toMatchObject({
       code: 1,
       out: expect.stringContaining('is encrypted to a key that --identity does not have'),
