@@ -250,3 +250,21 @@ describe('a client that is too slow', () => {
     expect(exchange.hungUp).toBe(true);
   });
 });
+
+test.each(['/v3/kv/range', '/v3/watch'])('unfinished bodies for %s share one limit on their bytes', async (path) => {
+  const { router, timers } = fakeRouter(fakeMember({ watch: { openStream: () => ({ close: () => {} }) } as never }));
+  const env = { clock: { now: () => 0, wall: () => 0 }, timers };
+  const gateway = new JsonGateway(router, env, { receiveBytesMax: 1000, bodiesBytesMax: () => 10_000 });
+  const beginBody = (): FakeExchange => {
+    const exchange = new FakeExchange({ method: 'POST', url: path });
+    gateway.handle(exchange, path, {});
+    exchange.listener?.onData(Buffer.from('{"key":"'.padEnd(3000, 'A')));
+    return exchange;
+  };
+  const exchanges = Array.from({ length: 4 }, beginBody);
+  expect(exchanges.map(({ hungUp }) => hungUp)).toEqual([false, false, false, true]);
+  expect((await exchanges[3]!.done).status).toBe(429);
+  // The first bodies time out, and give their bytes back.
+  timers.advance(31_000);
+  expect(beginBody().hungUp).toBe(false);
+});
