@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, readdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { syncFolderLater } from '../../base/env/disk/open-folder.js';
+import { renameDurably } from '../../base/util/files/durable-file.js';
 import { EMPTY } from '../../base/wire/index.js';
 import type { KeyRange } from '../keys/ranges.js';
 import { PROGRAM } from '../terminal/about.js';
@@ -212,10 +213,10 @@ export class Plan {
     await syncFolderLater(dirname(to));
   }
 
-  /** Moves a kept plan back to the work folder. Unlike a removal in place, that leaves no half of a plan after a kill. */
+  /** Moves a kept plan back to the work folder. Unlike a removal in place, that leaves no half of a plan after a crash. */
   async discard(): Promise<void> {
     await this.close();
-    if (this.#keptDir !== null) renameSync(this.#keptDir, join(this.#folders.work, 'plan'));
+    if (this.#keptDir !== null) renameDurably(this.#keptDir, join(this.#folders.work, 'plan'));
     this.#keptDir = null;
   }
 

@@ -15,7 +15,8 @@ const SHORT_LOG = ['--snapshot-count=20', '--snapshot-catchup-entries=5', '--max
 
 /** @param renamed the paths that the work must have renamed into place. They show that it was done, and that the trace has seen it. */
 function expectAllSynced(disks: TracedDisks, name: string, ...renamed: RegExp[]): void {
-  expect(missingSyncs(disks.calls(name)).map((text) => text.replaceAll(disks.root, ''))).toEqual([]);
+  const missing = missingSyncs(disks.calls(name)).map((text) => text.replaceAll(disks.root, ''));
+  expect(missing, missing[0]).toEqual([]);
   expect(renamed.filter((path) => !disks.has(name, 'rename', path))).toEqual([]);
 }
 
@@ -175,7 +176,7 @@ describe('no step comes before the syncs that it rests on', needsTracing, () => 
     await using cluster = await Cluster.start({ size: 1 });
     const revision = await fill(cluster.first);
     await putKeys(cluster, 'mistake/', 300);
-    const undo = keelctl(cluster.first, 'undo', '--prefix', 'mistake/', `--to=${revision}`, '--yes');
+    const undo = keelctl(cluster.first, 'undo', '--prefix', 'mistake/', `--to=${revision}`, '--delete-newer', '--yes');
     const { code, err } = await disks.run('undo', undo, { XDG_STATE_HOME: join(disks.root, 'new/for/state') });
     expect(code, err).toBe(0);
     expectAllSynced(disks, 'undo', /\/keelctl\/[^/]+$/);

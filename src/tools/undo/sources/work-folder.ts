@@ -1,6 +1,7 @@
-import { accessSync, constants, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { accessSync, constants, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
 import { causeOf } from '../../../base/util/files/system-error.js';
 import { Exit, Fail } from '../../terminal/fail.js';
 import type { Io } from '../../terminal/io.js';
@@ -18,7 +19,7 @@ export function stateFolder({ env }: Io): string {
     let dir = 'the home directory';
     try {
       dir = candidate();
-      mkdirSync(dir, { recursive: true, mode: 0o700 });
+      makeFolderDurably(dir);
       accessSync(dir, constants.W_OK);
       return dir;
     } catch (err) {
