@@ -52,24 +52,26 @@ describeStores('undo', (kind) => {
   });
 
   test.each(['revision', 'state'])('of a %s keeps what others write between its plan and its writes', async (form) => {
-    const prefix = `/race-${form}/`;
-    const key = (name: string): string => prefix + name;
-    for (const name of ['changed', 'changed-and-deleted', 'deleted']) await store.put(key(name), 'old');
-    const good = await store.put(key('undisturbed'), 'old');
-    const puts = ['changed', 'changed-and-deleted', 'created', 'undisturbed'].map((name) => Op.put(key(name), 'bad'));
-    await store.client.txn({ success: [...puts, Op.delete(key('deleted'))] });
-    const onPrompt = async () => {
-      for (const name of ['changed', 'created', 'deleted']) await store.put(key(name), 'theirs');
-      await store.client.delete(key('changed-and-deleted'));
-    };
-    const line = form === 'revision' ? `undo ${good + 1}` : `undo ${prefix} --prefix --to ${good} --delete-newer`;
-    expect(await store.ctl(line, { stdin: 'y\n', onPrompt })).toMatchObject(failure('4 keys left alone'));
-    expect(await store.values(prefix)).toEqual({
-      [key('changed')]: 'theirs',
-      [key('created')]: 'theirs',
-      [key('deleted')]: 'theirs',
-      [key('undisturbed')]: 'old',
-    });
+    // A race has the key's good value, its bad value, and the value that somebody gives it after the plan. Null is no key.
+    // Each race has an undo of its own, because one failed guard makes the undo compare all keys of its transaction.
+    const races = [
+      ['old', 'bad', 'theirs'],
+      ['old', 'bad', null],
+      ['old', null, 'theirs'],
+      [null, 'bad', 'theirs'],
+    ] as const;
+    for (const [i, [good, bad, theirs]] of races.entries()) {
+      const prefix = `/race-${form}-${i}/`;
+      const [raced, other] = [`${prefix}raced`, `${prefix}other`];
+      const set = (value: string | null) => (value === null ? Op.delete(raced) : Op.put(raced, value));
+      const { revision } = (await store.client.txn({ success: [set(good), Op.put(other, 'old')] })).header;
+      await store.client.txn({ success: [set(bad), Op.put(other, 'bad')] });
+      const line = form === 'revision' ? `${revision + 1}` : `${prefix} --prefix --to ${revision} --delete-newer`;
+      const onPrompt = () => store.client.txn({ success: [set(theirs)] });
+      const result = await store.ctl(`undo ${line}`, { stdin: 'y\n', onPrompt });
+      expect(await store.values(prefix)).toEqual({ [other]: 'old', ...(theirs && { [raced]: theirs }) });
+      expect(result).toMatchObject(failure('1 key left alone'));
+    }
   });
 
   test('does not bring back a key that was created and deleted again, before or after the plan', async () => {
