@@ -138,6 +138,8 @@ describe('JSON Web Tokens', () => {
       const hmac = (text: string): string => createHmac('sha256', readFileSync(file)).update(text).digest('base64url');
       const tricks = {
         'another body': `${head}.${asRoot}.${signature}`,
+        'an empty signature': `${head}.${asRoot}.`,
+        'the start of its signature': `${head}.${body}.${signature.slice(0, 8)}`,
         'no signature': `${encoded({ alg: 'none', typ: 'JWT' })}.${asRoot}.`,
         'the key as a secret': `${encoded({ alg: 'HS256' })}.${asRoot}.${hmac(`${encoded({ alg: 'HS256' })}.${asRoot}`)}`,
         'no token': 'a.b.c',

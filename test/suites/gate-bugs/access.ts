@@ -33,7 +33,7 @@ export const ACCESS_BUGS: readonly GateBug[] = [
   },
   {
     name: 'hmac-of-other-length',
-    effect: 'A token with an empty signature is accepted.',
+    effect: 'A token is accepted with any signature that is too short.',
     file: 'src/base/env/auth/token-signer.ts',
     from: 'expected.length === signature.length && timingSafeEqual(expected, signature)',
     to: 'expected.length !== signature.length || timingSafeEqual(expected, signature)',
