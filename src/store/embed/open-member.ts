@@ -2,7 +2,6 @@
 import type { RealPathGuard } from '../../base/env/disk/path-guard.js';
 import type { RealEnv } from '../../base/env/real-env.js';
 import type { CertificateExpiries } from '../../base/env/tls/index.js';
-import { memberFolder } from '../server/data-dir/paths.js';
 import type { Member, MemberConfig } from '../server/index.js';
 import { openMember, TlsWait } from '../server/index.js';
 import { ListenError } from './listen-url.js';
@@ -58,20 +57,25 @@ export async function reopen(lost: RealPathGuard, reopening: Reopening): Promise
   if (!(await lost.isBack())) return null;
   const { makeEnv, config, peerUrls, peerTls, expiries } = reopening;
   const env = makeEnv();
+  const { guard } = env.disk;
   let member: Member | undefined;
   try {
-    // Pin first and compare again, so that one of the two guards notices if the directory is replaced at any moment.
-    for (const dir of [config.dataDir, memberFolder(config.dataDir)]) env.disk.guard.pin(dir);
+    // Pin first and compare again, so that one of the two guards notices if a part is replaced at any moment.
+    const unpinInherited = guard.inherit(lost);
     if (!(await lost.isBack())) throw new Error(`${config.dataDir} was moved again`);
     const peers = await reservePeerPorts(env, peerUrls, peerTls, config.dataDir, expiries);
     env.net.dialFrom(localAddressOf(config, env.log));
     lost.unpinReplacedAtOpen();
     member = await open(env, config, peers, { reopens: true });
     await listenPeers(member, peers);
+    if (guard.check() !== null) throw guard.loss;
+    unpinInherited();
     return { env, member, tlsWait: new TlsWait(env, config) };
   } catch (err) {
+    // A part that was moved again may show first as damage.
+    const reason = guard.check() ?? err;
     await new Promise<void>((done) => (member === undefined ? done() : member.stop(done)));
     await new Promise<void>((done) => env.close(done));
-    throw err;
+    throw reason;
   }
 }

@@ -17,11 +17,12 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
 import type { Logger, StartOptions } from '../../../src/index.js';
 import { RawClient } from '../../support/clients/raw-client.js';
+import { isListening } from '../../support/network/ports.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { runProgram } from '../../support/programs/run-program.js';
 import { copy, listing, pathOf } from '../../support/slips/files.js';
 import { LARGE, Ledger, readKeys, TINY } from '../../support/slips/ledger.js';
-import { until } from '../../support/time/until.js';
+import { PATIENCE_MS, until } from '../../support/time/until.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { DEFAULT_ON_FATAL, useMembers } from './members.js';
 
@@ -106,6 +107,40 @@ describe('a member that has lost its files', needsSystem('posix'), () => {
     await moveAside(path('data'));
     await IMPOSTORS[name]!();
     await expectStaysStopped();
+  });
+
+  test.each(['keel', 'store', 'wal', 'segment'] as const)(
+    'does not take a copy for its own %s if the two are swapped while it reopens',
+    async (target) => {
+      const { keel, moveAside, expectServes, expectStaysStopped } = await startWithKeys({
+        listenPeerUrls: ['http://127.0.0.1:0'],
+      });
+      const part = pathOf(target, path('data'));
+      await copy(part, path('spare'));
+      await expectServes();
+      await moveAside(part);
+      renameSync(path('aside'), part);
+      // A reopening binds the peer port before it reads the directory.
+      await until(() => isListening(keel.peerUrls[0]!), 'the member to reopen', PATIENCE_MS, 0);
+      renameSync(part, path('aside'));
+      renameSync(path('spare'), part);
+      await sleep(SEVERAL_LOOKS_MS);
+      await until(async () => !(await isListening(keel.peerUrls[0]!)), 'the member to give up');
+      await expectStaysStopped();
+      renameSync(part, path('spare'));
+      renameSync(path('aside'), part);
+      await expectServes();
+    },
+  );
+
+  test('repairs a store that was damaged while it was away', async () => {
+    const { moveAside, hasLogged, expectServes } = await startWithKeys();
+    await moveAside(path('data'));
+    const store = pathOf('store', path('aside'));
+    for (const name of readdirSync(store)) if (name.startsWith('MANIFEST')) writeFileSync(join(store, name), 'garbage');
+    renameSync(path('aside'), path('data'));
+    await expectServes();
+    expect(hasLogged('damaged data was set aside')).toBe(true);
   });
 
   test('stays stopped if its symbolic link leads elsewhere when they are back', async () => {

@@ -137,8 +137,11 @@ export class LevelStores implements KvStores {
       if (create) await syncFolderLater(dirname(dir));
       await syncFolderLater(dir);
       // LevelDB replaces CURRENT only when it opens a store. Unlike the directory, that file also shows when the directory is emptied.
-      const unpin = this.#guard?.pin(`${dir}/CURRENT`, { isReplacedAtOpen: true });
-      return new LevelStore(db, folder, () => releaseMaps().finally(unlock).finally(unpin), o, this.#guard);
+      const unpinCurrent = this.#guard?.pin(`${dir}/CURRENT`, { isReplacedAtOpen: true });
+      // The directory's pin guards the store while a reopening replaces CURRENT.
+      const unpinDir = this.#guard?.pin(dir);
+      const release = () => releaseMaps().finally(unlock).finally(unpinCurrent).finally(unpinDir);
+      return new LevelStore(db, folder, release, o, this.#guard);
     } catch (err) {
       innermost(err).message = withUsualPaths(innermost(err).message);
       await db.close().finally(unlock);

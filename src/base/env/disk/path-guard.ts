@@ -45,6 +45,8 @@ export class RealPathGuard implements PathGuard {
   onHalt: (() => void) | null = null;
   readonly #queue: DiskQueue;
   #pins: PinnedPath[] = [];
+  /** Paths that a halted member has pinned too, each with the function that releases it in both guards. */
+  readonly #inherited = new Map<string, Unpin>();
   #pollAt = 0;
   #polls = 0;
   /** Those who wait until `suspect` has decided; null at any other time. */
@@ -170,6 +172,32 @@ export class RealPathGuard implements PathGuard {
       return found.dev === open.dev && found.ino === open.ino;
     };
     return (await Promise.all(this.#pins.map((pin) => leadsToPin(pin).catch(() => false)))).every(Boolean);
+  }
+
+  /**
+   * Pins the paths of a halted member while a new member opens them. Otherwise the start would take a part that is moved again for damage.
+   * @returns the function to call once the new member has its own pins
+   */
+  inherit(halted: RealPathGuard): Unpin {
+    const unpins = halted.#pins
+      .filter(({ isReplacedAtOpen }) => !isReplacedAtOpen)
+      .map((theirs) => {
+        const unpin = this.pin(theirs.path);
+        this.#inherited.set(theirs.given, () => {
+          unpin();
+          halted.#release(theirs);
+        });
+        return unpin;
+      });
+    return () => {
+      this.#inherited.clear();
+      for (const unpin of unpins) unpin();
+    };
+  }
+
+  /** Called before the member itself renames or deletes a path. A start may do that to an inherited path, as in a repair. */
+  willRemove(path: string): void {
+    if (this.#inherited.size > 0 && this.check(path) === null) this.#inherited.get(resolve(path))?.();
   }
 
   /** Called before the data is opened again, so that an attempt that fails midway can be repeated. */
