@@ -8,8 +8,8 @@ import { describeSlip, drawSlip } from '../support/slips/draw.js';
 import { playSlip } from '../support/slips/play.js';
 import { needsSystem } from '../support/vitest/systems.js';
 
-/** Together these seeds draw every action, state and ending, and both sizes of a cluster. */
-const SEEDS = [1, 2, 4, 5, 6, 10, 11];
+/** Together these seeds draw every action, state and ending, both sizes of a cluster, a load balancer, and each kind of undoing. */
+const SEEDS = [1, 5, 8, 11, 52, 80, 138];
 
 describe('a member keeps to its own data directory', needsSystem('linux'), () => {
   test.concurrent.each(SEEDS.map((seed) => [seed, describeSlip(drawSlip(seed))] as const))(

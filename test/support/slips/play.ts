@@ -4,16 +4,21 @@ import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { isListening } from '../network/ports.js';
 import { REPO_ROOT } from '../programs/binaries.js';
 import { runProgram } from '../programs/run-program.js';
 import type { Member } from '../servers/cluster.js';
 import { Cluster } from '../servers/cluster.js';
 import { PATIENCE_MS, until } from '../time/until.js';
-import type { Slip } from './draw.js';
+import { BalancedClient } from './balanced-client.js';
+import type { Slip, Undo } from './draw.js';
+import { waitsForHalt } from './draw.js';
 import { copy, listing, pathOf, remove } from './files.js';
 import { LARGE, Ledger, readKeys, SMALL, TINY } from './ledger.js';
 
 const CATCH_UP_ENTRIES = 5;
+/** A member that has stopped working looks for its files twice per second. */
+const SEVERAL_LOOKS_MS = 1500;
 const DAMAGE = /damaged|ERR_CORRUPT/;
 
 export interface PlayOptions {
@@ -56,6 +61,8 @@ class Play {
   readonly #aside: string;
   /** The copy of the data directory, or the snapshot to restore. */
   readonly #spare: string;
+  /** The place from which the replacement has come, and to which it returns. */
+  #replacement: string | null = null;
   readonly #loops: Promise<void>[] = [];
   #isOver = false;
   #isInWindow = false;
@@ -78,14 +85,20 @@ class Play {
   }
 
   async run(): Promise<Outcome> {
-    const { action, target, afterMs } = this.#slip;
+    const { action, target, afterMs, undo, hasBalancer } = this.#slip;
     const spareKeys = await this.#prepare();
+    using balanced = hasBalancer ? await BalancedClient.connect(this.#cluster, this.#victim) : null;
     let path: string;
     try {
       await this.#enterState();
       await sleep(afterMs);
       path = await this.#makeSlip();
-      await this.#endVictim(path);
+      await this.#expectUntouched(path, async () => {
+        if (waitsForHalt(this.#slip)) await this.#expectStaysStopped(balanced);
+        else if (undo !== null) await sleep(undo.afterMs!);
+        if (undo === null) await this.#endVictim();
+      });
+      if (undo !== null) await this.#undo(path, undo);
     } finally {
       this.#isOver = true;
     }
@@ -95,11 +108,9 @@ class Play {
       expectAll(this.#ledger.acknowledged, await readKeys(this.#cluster.client(name)), `the peer ${name}`);
     }
     if (action !== 'delete' && action !== 'empty') {
-      const replacement = join(this.#cluster.dir, 'replacement');
-      if (action !== 'move') renameSync(path, replacement);
-      renameSync(this.#aside, path);
+      if (undo === null) this.#putBack(path);
       await this.#expectOpens('the directory that was moved aside', this.#ledger.acknowledged);
-      if (action !== 'move' && target === 'data') await this.#expectReplacementOpens(replacement, spareKeys);
+      if (action !== 'move' && target === 'data') await this.#expectReplacementOpens(spareKeys);
     }
     return this.#isInWindow ? 'window' : 'clean';
   }
@@ -174,14 +185,19 @@ class Play {
     const canChange = target === 'store' || target === 'segment';
     if (canChange) process.pause();
     const path = pathOf(target, dataDir);
-    const replacement = action === 'copy' ? this.#copyOf(path) : null;
+    if (action === 'copy') this.#replacement = this.#copyOf(path);
     if (action !== 'delete' && action !== 'empty') renameSync(path, this.#aside);
-    if (replacement !== null) renameSync(replacement, path);
+    if (action === 'copy') renameSync(this.#replacement!, path);
     if (canChange) process.resume();
     if (action === 'delete') await remove(path);
     if (action === 'empty') await remove(...readdirSync(path).map((name) => join(path, name)));
     if (action === 'restore') await this.#restore();
     return path;
+  }
+
+  #putBack(path: string): void {
+    if (this.#replacement !== null) renameSync(path, this.#replacement);
+    renameSync(this.#aside, path);
   }
 
   /** The copy has the same part under another name if the member has changed its store or its segment since. */
@@ -195,25 +211,61 @@ class Play {
     const args = ['snapshot', 'restore', this.#spare, ...identity, '--initial-cluster', `${name}=${peerUrl}`];
     const { code, err } = await runProgram(join(REPO_ROOT, 'dist', 'cli', 'keelutl.js'), { args });
     assert.equal(code, 0, err);
+    this.#replacement = join(this.#cluster.dir, 'restored');
   }
 
-  /** Ends the victim's process, and checks that it has left both places alone. */
-  async #endVictim(path: string): Promise<void> {
-    const { action, ending } = this.#slip;
-    const { process } = this.#victim;
-    const placed = listing(path);
-    let aside: string[] | null = null;
-    if (ending !== 'at-once') {
-      await this.#expectHalted();
-      aside = listing(this.#aside);
+  /** Puts the member's files back, sees it serve again in the same process, and ends that process. */
+  async #undo(path: string, { repeatAfterMs }: Undo): Promise<void> {
+    const { process, peerUrl } = this.#victim;
+    this.#putBack(path);
+    if (repeatAfterMs !== null) {
+      // A reopening binds the peer port before it reads the directory.
+      await until(async () => !process.running || (await isListening(peerUrl)), 'the member to reopen', PATIENCE_MS, 0);
+      await sleep(repeatAfterMs);
+      const again = await this.#makeSlip();
+      await this.#expectUntouched(again, () => sleep(SEVERAL_LOOKS_MS));
+      this.#putBack(again);
     }
-    if (ending === 'SIGKILL') await process.kill9();
+    if (this.#slip.ending !== 'at-once') await this.#expectServesAgain();
+    await this.#endVictim();
+  }
+
+  async #expectServesAgain(): Promise<void> {
+    const { process } = this.#victim;
+    await until(async () => {
+      assert.ok(process.running, 'the member has exited');
+      return this.#ledger.write(this.#client, TINY);
+    }, 'the member to serve again');
+    expectAll([...this.#ledger.acknowledged], await readKeys(this.#client), 'the member that serves again');
+    assert.doesNotMatch(process.log(), DAMAGE, 'the member has taken its own files for damaged');
+  }
+
+  async #endVictim(): Promise<void> {
+    const { process } = this.#victim;
+    assert.ok(process.running, 'the member has exited');
+    const aside = this.#slip.undo === null && waitsForHalt(this.#slip) ? listing(this.#aside) : null;
+    if (this.#slip.ending === 'SIGKILL') await process.kill9();
     else assert.equal(await process.stop(), 'was ended by SIGTERM');
-    if (aside !== null) assert.deepEqual(listing(this.#aside), aside, 'the member has written after it had halted');
+    if (aside !== null) assert.deepEqual(listing(this.#aside), aside, 'the member has written as it stopped');
+  }
+
+  /** Checks that the member changes nothing at the path of its lost files during a step. */
+  async #expectUntouched(path: string, step: () => Promise<void>): Promise<void> {
+    const placed = listing(path);
+    await step();
     // A directory that was emptied is still the member's own, so LevelDB may finish a table there.
-    if (action === 'empty' || isDeepStrictEqual(listing(path), placed)) return;
+    if (this.#slip.action === 'empty' || isDeepStrictEqual(listing(path), placed)) return;
     if (this.#byPath) this.#isInWindow = true;
     else assert.deepEqual(listing(path), placed, `the member has written to what is now at ${path}`);
+  }
+
+  /** The member halts, lets its clients go, and does not take what is at the path for its own files. */
+  async #expectStaysStopped(balanced: BalancedClient | null): Promise<void> {
+    await this.#expectHalted();
+    const aside = listing(this.#aside);
+    await Promise.all([sleep(SEVERAL_LOOKS_MS), balanced?.expectMoves(this.#ledger)]);
+    await this.#expectHalted();
+    assert.deepEqual(listing(this.#aside), aside, 'the member has written after it had halted');
   }
 
   async #expectHalted(): Promise<void> {
@@ -227,10 +279,10 @@ class Play {
     if (process.log().includes('ready to serve')) assert.ok(!(await this.#ledger.write(this.#client, TINY)));
   }
 
-  async #expectReplacementOpens(replacement: string, keys: readonly string[]): Promise<void> {
+  async #expectReplacementOpens(keys: readonly string[]): Promise<void> {
     for (const { process } of this.#cluster.members) await process.kill9();
     await remove(this.#victim.dataDir);
-    renameSync(replacement, this.#victim.dataDir);
+    renameSync(this.#replacement!, this.#victim.dataDir);
     const { action, size } = this.#slip;
     const flags = action === 'copy' && size === 3 ? ['--force-new-cluster'] : [];
     const found = await this.#expectOpens(`the ${action} that took its place`, keys, flags);
