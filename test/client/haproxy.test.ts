@@ -8,9 +8,10 @@ import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { freePorts } from '../support/network/ports.js';
-import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 import type { ClusterOptions } from '../support/servers/cluster.js';
 import { Cluster } from '../support/servers/cluster.js';
+import { startHaproxy } from '../support/servers/haproxy.js';
 import { Authority } from '../support/tls/certificates.js';
 import { needs } from '../support/vitest/tiers.js';
 import { keysOf } from './one-member.js';
@@ -21,23 +22,10 @@ function start(program: string, args: string[], cwd: string): ChildProcess {
   return child;
 }
 
-/**
- * Starts HAProxy, which ends TLS, asks for a certificate of the authority in `clients.pem`, and passes the bytes on. It sends
- * new connections to the first healthy member, and leaves open ones where they are.
- */
-function startHaproxy(dir: string, port: number, endpoints: readonly string[]): ChildProcess {
-  const config = [
-    'defaults',
-    ...['mode tcp', 'timeout connect 5s', 'timeout check 5s', 'timeout client 1m', 'timeout server 1m', 'maxconn 100'],
-    'listen store',
-    `bind 127.0.0.1:${port} ssl crt both.pem ca-file clients.pem verify required alpn h2`,
-    ...['balance first', 'option httpchk GET /health'],
-    ...endpoints.map((endpoint, i) => `server m${i + 1} ${endpoint} check inter 500ms fall 2 rise 2`),
-  ];
-  writeFileSync(join(dir, 'haproxy.cfg'), `${config.join('\n')}\n`);
-  const haproxy = start(findProgram('haproxy') as string, ['-db', '-f', 'haproxy.cfg'], dir);
-  haproxy.stderr?.pipe(process.stderr);
-  return haproxy;
+/** HAProxy ends TLS, asks for a certificate of the authority in `clients.pem`, and passes the bytes on. */
+function startWithTls(dir: string, port: number, endpoints: readonly string[]): ChildProcess {
+  const bind = `127.0.0.1:${port} ssl crt both.pem ca-file clients.pem verify required alpn h2`;
+  return startHaproxy({ dir, bind, check: '/health', endpoints });
 }
 
 async function survives(options: ClusterOptions): Promise<void> {
@@ -70,7 +58,7 @@ async function survives(options: ClusterOptions): Promise<void> {
   };
   certify('old');
   const [port] = (await freePorts(1)) as [number];
-  const haproxy = startHaproxy(dir, port, cluster.endpoints);
+  const haproxy = startWithTls(dir, port, cluster.endpoints);
 
   const lines: { name: string; text: string; at: number }[] = [];
   const said = (pattern: RegExp) => lines.filter(({ text }) => pattern.test(text));
@@ -129,7 +117,7 @@ async function survives(options: ClusterOptions): Promise<void> {
   certify('new');
   haproxy.kill('SIGKILL');
   await once(haproxy, 'exit');
-  startHaproxy(dir, port, cluster.endpoints.slice(1));
+  startWithTls(dir, port, cluster.endpoints.slice(1));
   await admin.put('app/settings/step', 'before the new password');
   writeFileSync(join(dir, 'password'), 'new');
   await allWork('secrets');
