@@ -1,4 +1,4 @@
-/** The part `systemd`: the commands that `keel init` prints, on three machines, then a reboot, a moved data directory and the runbook's restore. */
+/** The part `systemd`: the commands that `keel init` prints, on three machines, then a reboot, moved data directories and the runbook's restore. */
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.js';
 import { runbookCommands } from './page.js';
@@ -27,7 +27,7 @@ export async function systemdPage(guest: Guest): Promise<void> {
   await guest.reboot();
   await expectServing(guest);
 
-  await moveDataAway(guest, HOSTS[0]!);
+  await moveDataAway(guest);
   await expectServing(guest);
 
   await guest.eventually(`${OPERATOR}; keelctl backup now --command-timeout 10m`);
@@ -38,24 +38,47 @@ export async function systemdPage(guest: Guest): Promise<void> {
   assert.match(await guest.run(`${OPERATOR}; keelctl get none --write-out fields`), /"Revision" : 1\d{9}\b/);
 }
 
-/** The member stops working, but systemd must not start an empty one in its place. It serves again once its data is back. */
-async function moveDataAway(guest: Guest, host: string): Promise<void> {
-  const ssh = `ssh root@${host}`;
-  const processId = `${ssh} systemctl show keel --value --property=MainPID`;
-  const before = await guest.run(processId);
-  await guest.run(`${ssh} mv ${DATA_DIR} ${DATA_DIR}.aside`);
-  await guest.eventually(`${ssh} journalctl -u keel | grep 'the member has lost its data directory'`);
-  // The unit restarts a failed member after 2 s.
-  await guest.run('sleep 10');
-  assert.equal(await guest.run(processId), before);
-  const statusOf = (page: string) => guest.run(`${ssh} "curl -s -o /dev/null -w %{http_code} ${PROBES}/${page}"`);
-  assert.deepEqual(
-    [await statusOf('livez'), await statusOf('readyz'), await statusOf('health')],
-    ['200', '503', '503'],
-  );
-  await guest.run(`${ssh} "systemctl stop keel && test ! -e ${DATA_DIR}"`);
-  await guest.run(`${ssh} "mv ${DATA_DIR}.aside ${DATA_DIR} && systemctl start keel"`);
+/**
+ * All members lose their data directories, so a restart would found an empty cluster. They must keep their processes and create nothing,
+ * also when the directories return only for a moment. They serve again by themselves once the directories are back for good.
+ */
+async function moveDataAway(guest: Guest): Promise<void> {
+  const onAll = (script: string) => HOSTS.map((host) => `ssh root@${host} "${script}"`).join('\n');
+  const processIds = onAll('systemctl show keel --value --property=MainPID');
+  const before = await guest.run(processIds);
+  const [moveAway, moveBack] = [`mv -T ${DATA_DIR} ${DATA_DIR}.aside`, `mv -T ${DATA_DIR}.aside ${DATA_DIR}`];
+  const expectStopped = async (): Promise<void> => {
+    await guest.eventually(onAll(`${statusOf('readyz')} | grep 503`));
+    // The unit restarts a failed member after 2 s.
+    await guest.run('sleep 10');
+    assert.equal(await guest.run(processIds), before);
+    await guest.run(onAll(`${statusOf('livez')} | grep 200 && ${statusOf('health')} | grep 503`));
+  };
+
+  await guest.run(onAll(moveAway));
+  await guest.eventually(onAll("journalctl -u keel | grep 'the member has lost its data directory'"));
+  await expectStopped();
+
+  // Both commands fail if a member has created anything at the path.
+  await guest.run(onAll(`mkdir ${DATA_DIR} && chown keel: ${DATA_DIR}`));
+  await expectStopped();
+  await guest.run(onAll(`rmdir ${DATA_DIR}`));
+
+  await guest.run(onAll(`${moveBack} && sleep 1 && ${moveAway}`));
+  await expectStopped();
+
+  await guest.run(onAll(`test ! -e ${DATA_DIR} && ${moveBack}`));
+  await expectServing(guest);
+  assert.equal(await guest.run(processIds), before);
+
+  // A member that is stopped without its directory leaves nothing at the path either.
+  await guest.run(onAll(moveAway));
+  await expectStopped();
+  await guest.run(onAll(`systemctl stop keel && test ! -e ${DATA_DIR} && ${moveBack}`));
+  await guest.run(onAll('systemctl start --no-block keel'));
 }
+
+const statusOf = (page: string): string => `curl -s -o /dev/null -w %{http_code} ${PROBES}/${page}`;
 
 /** Each member has the key, and has reported to systemd that it is ready, without a restart. */
 async function expectServing(guest: Guest): Promise<void> {
