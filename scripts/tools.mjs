@@ -86,6 +86,7 @@ const TOOLS = {
   'keel-0.11.0': { version: 'e7c8cc20', install: buildRelease },
   chromium: { version: 'system', install: fromSystem('chromium', ['chromium']) },
   cc: { version: 'system', install: fromSystem('cc', ['gcc', 'libc6-dev']) },
+  ip: { version: 'system', install: fromSystem('ip', ['iproute2']) },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-node': { version: KUBERNETES.version, install: buildNodePrograms, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },

@@ -65,7 +65,7 @@ const SUITES = [
   {
     name: 'gate-bugs',
     about: 'the gate fails for each bug that is planted in code that no simulator runs',
-    tools: 'chromium cc etcd-3.5 etcd-3.7 kubectl seaweedfs',
+    tools: 'chromium cc ip etcd-3.5 etcd-3.7 kubectl seaweedfs',
     steps: [suite('gate-bugs')],
   },
   {
