@@ -109,7 +109,9 @@ describe('a kube-apiserver goes on at another member', needs('haproxy', 'kube-ap
     onTestFinished(() => server.stop());
     const creates = (group: string, plural: string) => async () => {
       const path = `/${group}/namespaces/default/${plural}?timeout=${CALL_TIMEOUT_MS}ms`;
-      return (await server.call('POST', path, { metadata: { generateName: 'test-' } })).status === 201;
+      // The server may close the connection of a request that has timed out.
+      const response = await server.call('POST', path, { metadata: { generateName: 'test-' } }).catch(() => undefined);
+      return response?.status === 201;
     };
     return {
       'creating a Secret': creates('api/v1', 'secrets'),
