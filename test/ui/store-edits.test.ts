@@ -47,6 +47,22 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test.each<[string, (page: Page) => Promise<void>]>([
+    ['the button', (page) => button(page, 'Save').click()],
+    ['the keyboard', (page) => page.locator('textarea').press('Control+Enter')],
+  ])('an edit is not saved by %s after the page has seen that the key was deleted', async (_, save) => {
+    await member.client.put('raced', 'old');
+    const page = await open('#key=raced');
+    await button(page, 'Edit').click();
+    await page.locator('textarea').fill('mine');
+    await member.client.delete('raced');
+    await page.getByText('There is no such key now').waitFor();
+    await save(page);
+    await page.getByText('somebody deleted this key meanwhile').or(button(page, 'Edit')).waitFor();
+    expect((await member.client.get('raced')).kvs).toEqual([]);
+    await page.close();
+  });
+
   test('a new key does not replace a key that exists', async () => {
     const page = await open();
     await button(page, 'New key').click();

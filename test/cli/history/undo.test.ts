@@ -13,6 +13,27 @@ import { numbered, Store } from './support/store.js';
 
 const failure = (text: string, code = 1) => ({ code, err: expect.stringContaining(text) });
 
+/**
+ * Makes one revision that changes keys which had a lease or get one, and the key `plain`, which never has one.
+ * @returns that revision, and the values that must be there after it has been taken back
+ */
+async function changeLeasedKeys(store: Store, prefix: string) {
+  const { id: lease } = await store.client.lease.grant(3600);
+  const plain = (name: string, value: string) => Op.put(prefix + name, value);
+  const leased = (name: string, value: string) => Op.put(prefix + name, value, { lease });
+  const changes = [
+    [plain('plain', 'old'), plain('plain', 'new')],
+    [plain('has', 'old'), leased('has', 'new')],
+    [leased('had', 'old'), plain('had', 'new')],
+    [leased('always', 'old'), leased('always', 'new')],
+    [Op.delete(`${prefix}created`), leased('created', 'new')],
+    [leased('deleted', 'old'), Op.delete(`${prefix}deleted`)],
+  ] as const;
+  await store.client.txn({ success: changes.map(([before]) => before) });
+  const { revision } = (await store.client.txn({ success: changes.map(([, after]) => after) })).header;
+  return { revision, undone: { ...(await store.values(prefix)), [`${prefix}plain`]: 'old' } };
+}
+
 describeStores('undo', (kind) => {
   const store = new Store({ kind, flags: ['--max-txn-ops=100', '--max-request-bytes=500000'] });
 
@@ -73,6 +94,19 @@ describeStores('undo', (kind) => {
       expect(result).toMatchObject(failure('1 key left alone'));
     }
   });
+
+  test.each(['revision', 'state', 'snapshot'])(
+    'of a %s leaves alone each key that had or has a lease',
+    async (form) => {
+      const prefix = `/leased-${form}/`;
+      const { revision, undone } = await changeLeasedKeys(store, prefix);
+      const line = form === 'revision' ? `${revision}` : `${prefix} --prefix --to ${revision - 1} --delete-newer`;
+      const source = form === 'snapshot' ? ` --snapshot ${await store.snapshot()}` : '';
+      const result = await store.json(`undo ${line}${source} --yes`);
+      expect(await store.values(prefix)).toEqual(undone);
+      expect(result).toMatchObject({ code: 0, written: 1, counts: { leased: 5 } });
+    },
+  );
 
   test('does not bring back a key that was created and deleted again, before or after the plan', async () => {
     for (const name of 'abc') await store.put(`/gone/${name}`, 'old');
@@ -278,6 +312,15 @@ describe('with a continuous backup', () => {
     expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'later' });
     expect((await store.ctl(`undo /app/b --to ${revision - 1} --backup ${url} --yes`)).code).toBe(0);
     expect(await store.values('/app/')).toEqual({ '/app/a': 'old', '/app/b': 'old' });
+  });
+
+  test('an undo leaves alone each key that had or has a lease', async () => {
+    await until(async () => (await store.ctl('backup now')).code === 0);
+    const { revision, undone } = await changeLeasedKeys(store, '/leased/');
+    await until(async () => (await store.ctl(`diff /leased/plain --from ${revision} --backup ${url}`)).code === 0);
+    const result = await store.json(`undo ${revision} --backup ${url} --yes`);
+    expect(await store.values('/leased/')).toEqual(undone);
+    expect(result).toMatchObject({ code: 0, written: 1, counts: { leased: 5 } });
   });
 
   test('a range is taken back although the cluster was compacted within it', async () => {

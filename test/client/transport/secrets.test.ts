@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { KeelClientOptions } from '../../../src/client/index.js';
 import { KeelClient } from '../../../src/client/index.js';
@@ -67,9 +68,26 @@ function overTls(commonName: string, tls: KeelClientOptions['tls'] = {}): KeelCl
 test('each connection asks for the current certificate, and verifies tls.servername (C13)', async () => {
   const client = overTls('nobody');
   expect(await codeOf(client.get('a'))).toBe('ERR_PERMISSION_DENIED');
-  authority.issue('client', { commonName: 'root' });
+  const { key } = authority.issue('client', { commonName: 'root' });
   proxy.drop();
   expect(await codeOf(client.get('a'))).toBe('resolved');
+  // A renewal may also keep the key.
+  authority.issue('client', { commonName: 'nobody', key: readFileSync(key, 'utf8') });
+  proxy.drop();
+  expect(await codeOf(client.get('a'))).toBe('ERR_PERMISSION_DENIED');
+});
+
+test('each connection trusts only the current CA, although the certificate stays the same (C13)', async () => {
+  const other = Authority.make('other ca', join(authority.dir, 'other'));
+  let trusted = authority;
+  const client = overTls('root', { ca: () => readFile(trusted.caFile) });
+  expect(await codeOf(client.get('a'))).toBe('resolved');
+  trusted = other;
+  proxy.drop();
+  const failure = () => client.get('a', { timeoutMs: 300 }).catch((err) => err.message);
+  await expect.poll(failure).toEqual(expect.stringContaining('unknown authority'));
+  trusted = authority;
+  await expect.poll(() => codeOf(client.get('a'))).toBe('resolved');
 });
 
 test.each<[string, KeelClientOptions['tls'], string]>([

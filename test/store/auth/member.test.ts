@@ -11,7 +11,7 @@ import { RawClient } from '../../support/clients/raw-client.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { perm, put, READ, READWRITE, range } from './support/story.js';
+import { perm, put, READ, READWRITE, range, WRITE } from './support/story.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-auth-'));
 const open: (() => Promise<void> | void)[] = [];
@@ -82,6 +82,41 @@ describe('an open watch after its user lost the permission', () => {
     alice.close();
     root.close();
   });
+
+  const [role, key, rangeEnd] = ['reader', 'a', 'c'];
+  it.each<[string, (caller: RawClient) => Promise<unknown>, string[]]>([
+    ['loses its role', (caller) => caller.ask(Auth.UserRevokeRole, { name: 'alice', role }, 'root'), ['x']],
+    ['has its role deleted', (caller) => caller.ask(Auth.RoleDelete, { role }, 'root'), ['x']],
+    ['loses a range', (caller) => caller.ask(Auth.RoleRevokePermission, { role, key, rangeEnd }, 'root'), ['x']],
+    [
+      'may only write',
+      (caller) => caller.ask(Auth.RoleGrantPermission, { name: role, perm: perm(WRITE, key, rangeEnd) }, 'root'),
+      ['x'],
+    ],
+    ['is deleted', (caller) => caller.ask(Auth.UserDelete, { name: 'alice' }, 'root'), []],
+  ])('ends on every stream, however many watches it has, if the user %s', async (_, revoke, stillReadable) => {
+    const { caller } = await start({ authRecheckWatches: true });
+    await caller.ask(Auth.RoleAdd, { name: 'other' }, 'root');
+    await caller.ask(Auth.RoleGrantPermission, { name: 'other', perm: perm(READ, 'x') }, 'root');
+    await caller.ask(Auth.UserGrantRole, { user: 'alice', role: 'other' }, 'root');
+    const keys = ['a', 'x', 'b', 'b/1'];
+    const taps = [caller.stream(Watch.Watch, 'alice'), caller.stream(Watch.Watch, 'alice')];
+    for (const tap of taps) {
+      for (const watched of keys) {
+        tap.send(watch(watched));
+        expect(await tap.next()).toMatchObject({ created: true, canceled: false });
+      }
+    }
+    await revoke(caller);
+    for (const written of keys) await caller.ask(KV.Put, put(written), 'root');
+    for (const tap of taps) {
+      // Each watch gets one response, which is either its cancellation or the event of its key.
+      const received: string[] = [];
+      for (const _ of keys) received.push(...(await tap.next())!.events.map(({ kv }) => kv!.key));
+      expect(received).toEqual(stillReadable);
+      tap.close();
+    }
+  });
 });
 
 describe('a waiting Lock or Observe after its user lost the permission', () => {
@@ -136,6 +171,8 @@ describe('JSON Web Tokens', () => {
       const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
       const asRoot = encoded({ ...claims, username: 'root' });
       const hmac = (text: string): string => createHmac('sha256', readFileSync(file)).update(text).digest('base64url');
+      const bytes = [...Buffer.from(signature, 'base64url')];
+      const signedWith = (other: number[]): string => `${head}.${body}.${Buffer.from(other).toString('base64url')}`;
       const tricks = {
         'another body': `${head}.${asRoot}.${signature}`,
         'an empty signature': `${head}.${asRoot}.`,
@@ -144,6 +181,10 @@ describe('JSON Web Tokens', () => {
         'the key as a secret': `${encoded({ alg: 'HS256' })}.${asRoot}.${hmac(`${encoded({ alg: 'HS256' })}.${asRoot}`)}`,
         'no token': 'a.b.c',
         'two parts': `${head}.${body}`,
+        'a signature without its last byte': signedWith(bytes.slice(0, -1)),
+        'a signature with one more byte': signedWith([...bytes, 0]),
+        'another first byte': signedWith([bytes[0]! ^ 1, ...bytes.slice(1)]),
+        'another last byte': signedWith([...bytes.slice(0, -1), bytes.at(-1)! ^ 1]),
       };
       for (const [trick, forged] of Object.entries(tricks)) {
         const outcome = await caller.ask(KV.Range, range('a'), `token:${forged}`);
