@@ -50,22 +50,22 @@ export interface Reopening {
 /**
  * Opens the files of a closed member again, as a start after a crash does. The new member gets a new environment, so that the old one
  * goes on rejecting whatever is left of the closed member.
- * @returns null if the files are not back at their paths
  * @throws the error of the start. Nothing new is left open then
  */
-export async function reopen(lost: RealPathGuard, reopening: Reopening): Promise<OpenedMember | null> {
-  if (!(await lost.isBack())) return null;
+export async function reopen(lost: RealPathGuard, reopening: Reopening): Promise<OpenedMember> {
   const { makeEnv, config, peerUrls, peerTls, expiries } = reopening;
   const env = makeEnv();
   const { guard } = env.disk;
   let member: Member | undefined;
+  let hasBegun = false;
   try {
     // Pin first and compare again, so that one of the two guards notices if a part is replaced at any moment.
     const unpinInherited = guard.inherit(lost);
-    if (!(await lost.isBack())) throw new Error(`${config.dataDir} was moved again`);
+    if ((await lost.findAbsence()) !== null) throw new Error(`${config.dataDir} was moved again`);
     const peers = await reservePeerPorts(env, peerUrls, peerTls, config.dataDir, expiries);
     env.net.dialFrom(localAddressOf(config, env.log));
     lost.unpinReplacedAtOpen();
+    hasBegun = true;
     member = await open(env, config, peers, { reopens: true });
     await listenPeers(member, peers);
     if (guard.check() !== null) throw guard.loss;
@@ -76,6 +76,7 @@ export async function reopen(lost: RealPathGuard, reopening: Reopening): Promise
     const reason = guard.check() ?? err;
     await new Promise<void>((done) => (member === undefined ? done() : member.stop(done)));
     await new Promise<void>((done) => env.close(done));
+    if (hasBegun) lost.noteWriteTimes();
     throw reason;
   }
 }

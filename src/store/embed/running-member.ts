@@ -45,8 +45,11 @@ interface Bound extends Omit<SharedParts, 'auditFile'> {
   readonly peerUrls: readonly string[];
 }
 
-/** @returns null if the files are not back */
-type Reopen = (lost: RealPathGuard) => Promise<OpenedMember | null>;
+const NOT_ITS_OWN =
+  'the member stays stopped, because a file at its path is not as the member has left it; ' +
+  'check that the directory holds the right data, and restart the member';
+
+type Reopen = (lost: RealPathGuard) => Promise<OpenedMember>;
 
 /** Owns the client ports from the start to the stop. The member behind them is replaced if it has lost its files, and they come back. */
 export class Running implements RunningMember {
@@ -137,11 +140,19 @@ export class Running implements RunningMember {
   async #openWhenBack(lost: RealPathGuard): Promise<OpenedMember | null> {
     const { signal } = this.#stopRequest;
     let waitMs = LOOK_MS;
+    let hasWarned = false;
+    lost.noteWriteTimes();
     while (await sleep(waitMs, true, { signal }).catch(() => false)) {
-      try {
-        const opened = await this.#reopen(lost);
-        if (opened !== null) return opened;
+      const absence = await lost.findAbsence();
+      const isDifferent = absence?.is === 'different';
+      if (isDifferent && !hasWarned) this.#log.warn(NOT_ITS_OWN, { path: absence.path });
+      hasWarned = isDifferent;
+      if (absence !== null) {
         waitMs = LOOK_MS;
+        continue;
+      }
+      try {
+        return await this.#reopen(lost);
       } catch (err) {
         const error = (err as Error).message;
         this.#log.error('the data directory was back, but the member cannot open it; it will try again', { error });

@@ -143,6 +143,17 @@ describe('a member that has lost its files', needsSystem('posix'), () => {
     expect(hasLogged('damaged data was set aside')).toBe(true);
   });
 
+  test('stays stopped, and says why, if an old copy was written over its files while they were away', async () => {
+    const { moveAside, hasLogged, expectServes, expectStaysStopped } = await startWithKeys();
+    await copy(path('data'), path('old'));
+    await expectServes();
+    await moveAside(path('data'));
+    await copy(`${path('old')}/.`, path('aside'));
+    renameSync(path('aside'), path('data'));
+    await until(() => hasLogged('is not as the member has left it'));
+    await expectStaysStopped();
+  });
+
   test('stays stopped if its symbolic link leads elsewhere when they are back', async () => {
     for (const dir of ['disk', 'other']) mkdirSync(path(dir));
     symlinkSync(path('disk'), path('data'));
@@ -186,7 +197,10 @@ describe('a member that has lost its files', needsSystem('posix'), () => {
     await expectServes();
   });
 
-  test('does not end its program, and says once on stderr what to do', async () => {
+  const UNTIL_NOTICED = `while (!keel.member.hasLostPath) await sleep(50); await sleep(${SEVERAL_LOOKS_MS});`;
+
+  /** Runs a program that deletes its member's directory, runs `then`, and stops the member. It returns once the process has exited. */
+  function deleteThenStop(then: string) {
     const program = `
       import { rmSync } from 'node:fs';
       import { setTimeout as sleep } from 'node:timers/promises';
@@ -195,12 +209,19 @@ describe('a member that has lost its files', needsSystem('posix'), () => {
       const keel = await startMember({ config: { dataDir }, listenClientUrls: [], listenPeerUrls: [], logger: nullLogger });
       await keel.ready;
       rmSync(dataDir, { recursive: true });
-      while (!keel.member.hasLostPath) await sleep(50);
-      await sleep(${SEVERAL_LOOKS_MS});
+      ${then}
       await keel.stop();
       console.log('the program goes on');`;
     writeFileSync(path('program.mjs'), program);
-    const { code, out, err } = await runProgram(process.execPath, { args: [path('program.mjs')] });
+    return runProgram(process.execPath, { args: [path('program.mjs')] });
+  }
+
+  test('lets its program exit if it notices the loss only while it stops', async () => {
+    expect(await deleteThenStop('')).toMatchObject({ code: 0, out: 'the program goes on\n' });
+  });
+
+  test('does not end its program, and says once on stderr what to do', async () => {
+    const { code, out, err } = await deleteThenStop(UNTIL_NOTICED);
     expect({ code, out }).toEqual({ code: 0, out: 'the program goes on\n' });
     expect(err.trim().split('\n')).toEqual([expect.stringMatching(/lost its data directory.*call stop\(\) before/)]);
   });

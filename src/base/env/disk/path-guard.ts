@@ -35,6 +35,12 @@ function followsWorkingDirectory(path: string, real: string): boolean {
   }
 }
 
+/** A path that does not lead to the file that a halted member has left. */
+export interface Absence {
+  readonly path: string;
+  readonly is: 'missing' | 'different';
+}
+
 /** Decides whether a member's paths still lead to its files (src/store/server/DESIGN.md, "Lost paths"). */
 export class RealPathGuard implements PathGuard {
   /** A guard that is off pins nothing. The offline commands have one, since they move directories themselves. */
@@ -47,6 +53,7 @@ export class RealPathGuard implements PathGuard {
   #pins: PinnedPath[] = [];
   /** Paths that a halted member has pinned too, each with the function that releases it in both guards. */
   readonly #inherited = new Map<string, Unpin>();
+  readonly #writeTimes = new WeakMap<PinnedPath, bigint>();
   #pollAt = 0;
   #polls = 0;
   /** Those who wait until `suspect` has decided; null at any other time. */
@@ -164,14 +171,37 @@ export class RealPathGuard implements PathGuard {
     this.onHalt?.();
   }
 
-  /** Whether every path leads to its pin again, with its symbolic links as they are now. Unlike a loss, this needs proof. */
-  async isBack(): Promise<boolean> {
-    const leadsToPin = async ({ path, fd }: PinnedPath): Promise<boolean> => {
+  /** Called when nothing of this process writes to the pinned files any more. A later change of one is then somebody else's. */
+  noteWriteTimes(): void {
+    for (const pin of this.#pins) {
+      try {
+        const stats = fs.fstatSync(pin.fd, { bigint: true });
+        if (stats.isFile()) this.#writeTimes.set(pin, stats.mtimeNs);
+      } catch {
+        // The descriptor is stale, as after a deletion on NFS, so this pin will never be found again.
+      }
+    }
+  }
+
+  /**
+   * Follows each path again, with its symbolic links as they are now. Unlike a loss, a return needs proof.
+   * @returns null if every path leads to its pin, and no pinned file has changed since `noteWriteTimes`
+   */
+  async findAbsence(): Promise<Absence | null> {
+    const absences = await Promise.all(this.#pins.map((pin) => this.#absenceOf(pin)));
+    return absences.find((absence) => absence !== null) ?? null;
+  }
+
+  async #absenceOf(pin: PinnedPath): Promise<Absence | null> {
+    const { path } = pin;
+    try {
       const found = await fs.promises.stat(path, { bigint: true });
-      const open = fs.fstatSync(fd, { bigint: true });
-      return found.dev === open.dev && found.ino === open.ino;
-    };
-    return (await Promise.all(this.#pins.map((pin) => leadsToPin(pin).catch(() => false)))).every(Boolean);
+      const open = fs.fstatSync(pin.fd, { bigint: true });
+      const isUnchanged = found.mtimeNs === (this.#writeTimes.get(pin) ?? found.mtimeNs);
+      return found.dev === open.dev && found.ino === open.ino && isUnchanged ? null : { path, is: 'different' };
+    } catch {
+      return { path, is: 'missing' };
+    }
   }
 
   /**

@@ -14,6 +14,7 @@ export class ClientDrain {
   readonly #ports: readonly ClientPort[];
   readonly #rejectsClients: () => boolean;
   #timer: NodeJS.Timeout | null = null;
+  #isClosed = false;
 
   constructor(ports: readonly ClientPort[], rejectsClients: () => boolean) {
     this.#ports = ports;
@@ -22,10 +23,11 @@ export class ClientDrain {
 
   /** Called whenever the member may have begun to reject its clients. The drain ends by itself once the member serves again. */
   begin(): void {
-    if (this.#timer === null) this.#round();
+    if (this.#timer === null && !this.#isClosed) this.#round();
   }
 
   close(): void {
+    this.#isClosed = true;
     clearTimeout(this.#timer ?? undefined);
   }
 
