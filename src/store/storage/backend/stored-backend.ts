@@ -236,6 +236,8 @@ export class StoredBackend implements Backend {
    */
   readonly #reportDamage = (err: BackendError): BackendError => {
     if (err.code !== 'ERR_CORRUPT' || this.#damaged || this.#closing !== null) return err;
+    // A file is also missing if its directory was moved. The member then reports that loss, and its data is intact.
+    if (this.#disk.guard?.check()) return err;
     this.#damaged = true;
     this.#log.error('damaged data in the store', { error: err.message });
     this.#options.onError(err);
