@@ -236,6 +236,8 @@ class Play {
       assert.ok(process.running, 'the member has exited');
       return this.#ledger.write(this.#client, TINY);
     }, 'the member to serve again');
+    // End the load, since it could add keys as fast as the check reads them.
+    this.#isOver = true;
     expectAll([...this.#ledger.acknowledged], await readKeys(this.#client), 'the member that serves again');
     assert.doesNotMatch(process.log(), DAMAGE, 'the member has taken its own files for damaged');
   }
