@@ -78,7 +78,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'KV/Compact': { errors: [COMPACTED, FUTURE, CORRUPT, DENIED] },
   'Watch/Watch': {
     errors: [COMPACTED, 'mvcc: watcher range is empty', 'mvcc: duplicate watch ID provided on the WatchStream', DENIED],
-    elsewhere: { [DENIED]: 'test/store/rpc/access.test.ts' },
+    elsewhere: { [DENIED]: 'test/store/auth/member.test.ts' },
   },
   'Lease/LeaseGrant': {
     errors: ['lease already exists', 'too large lease TTL', NO_SPACE, CORRUPT],
