@@ -22,6 +22,8 @@ export interface LinkReport {
   readonly mayLead: boolean;
   /** Whether the members exchange so much data that a leader could fill a thin uplink with it. */
   readonly sendsBulk: boolean;
+  /** The time in which the member would sync a vote, or Infinity. Keel before 0.12.0 does not report it. */
+  readonly voteMs?: number;
   /** The links to the voters that answered. */
   readonly links: readonly MeasuredLink[];
 }

@@ -20,6 +20,7 @@ import { DiskWatch } from '../replication/disk-watch.js';
 import { handOver } from '../replication/hand-over.js';
 import { Leadership } from '../replication/leadership.js';
 import { LogCompactor } from '../replication/log-compactor.js';
+import { LogSyncs } from '../replication/log-syncs.js';
 import type { MemberParts } from '../replication/parts.js';
 import { PeerInbox } from '../replication/peer-inbox.js';
 import { PeerList } from '../replication/peer-list.js';
@@ -132,9 +133,10 @@ function makeBase(opened: MemberParts, isQuarantined: () => boolean) {
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
   const successors = new Successors(opened);
+  const syncs = new LogSyncs(env.clock);
   // A restored VM repeats the clock of an earlier start. An old entry must never pass for a proposal of this process.
   const ids = new RequestIds(memberId, env.crypto.randomBytes(5).readUIntBE(0, 5));
-  return { ...opened, log, waker, successors, ids, isQuarantined, clock: env.clock, wake: waker.wake };
+  return { ...opened, log, waker, successors, syncs, ids, isQuarantined, clock: env.clock, wake: waker.wake };
 }
 
 /** Makes the queues in front of raft, the memory budget, and the sources from which a lagging follower catches up. */
@@ -304,7 +306,7 @@ function makeTimed(
 ) {
   const { env, config, raft, mvcc, tokens, successors, wake } = base;
   const { electionMs, heartbeatMs } = config;
-  const disk = new DiskWatch({ ...base, memory });
+  const disk = new DiskWatch({ ...base, memory, placement });
   const early = new EarlyCampaign(base, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const stalls = new Stalls({ ...base, publisher });
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.

@@ -9,6 +9,7 @@ import type { Entry, HardState, Message, Raft, Ready, SnapshotMeta, SoftState } 
 import { entryBytes, MessageKind, Role } from '../../raft/index.js';
 import type { Wal } from '../../storage/wal/index.js';
 import type { Applier } from '../state/applier.js';
+import type { LogSyncs } from './log-syncs.js';
 import { Pacer } from './pacer.js';
 import type { Proposals, Queued } from './proposals.js';
 import type { ReadIndexer } from './read-index.js';
@@ -32,6 +33,7 @@ export interface PumpParts {
   /** Entries that are applied lazily are due at once when a client begins to watch. */
   readonly mvcc: { readonly watch: { onWatched: (() => void) | null } };
   readonly disk: { readonly logHangs: boolean };
+  readonly syncs: LogSyncs;
   readonly waker: Waker;
   readonly lazyGapMs: number;
   readonly proposals: Proposals;
@@ -235,9 +237,12 @@ export class Pump {
     if (entries.length > 0) this.walBatches.observe(entries.length);
     failpoint('raftBeforeSave');
     if (hardState !== null) this.#recordWritten(hardState);
-    if (entries.length > 0) this.#pacer.entriesWritten(this.#env.clock.now());
+    const now = this.#env.clock.now();
+    if (entries.length > 0) this.#pacer.entriesWritten(now);
+    this.#parts.syncs.began(now);
     this.#wal.save(hardState, entries as never, { sync: true }, (err) => {
       if (err !== null) return this.#env.fatal(err);
+      this.#parts.syncs.ended();
       failpoint('raftAfterSave');
       this.#durable(flight);
       // Send the acknowledgements in this turn, unless further Readys are about to add more.

@@ -9,6 +9,9 @@ export const MARGIN_MS = 5;
 /** A hand-over harms the clients of a member if their calls grow by this factor, and by the margin. */
 const HARM_FACTOR = 1.25;
 
+/** The `limitMs` of a leader that could go on, in election timeouts. */
+export const VOTE_TIMEOUTS = 0.5;
+
 export interface Voter {
   readonly id: bigint;
   /** The time at which the leader connected to it, or -1 if they are not connected. */
@@ -37,9 +40,14 @@ export interface HandOver {
   readonly successorCost: Cost;
 }
 
-export interface Conditions {
+export interface Election {
   /** A voter has caught up if it has this index. */
   readonly caughtUpIndex: number;
+  /** A vote counts if its sync and its round trip each take at most this long. */
+  readonly limitMs: number;
+}
+
+export interface Conditions extends Election {
   /** A link with a longer round trip is too unreliable to be the reason for a hand-over. */
   readonly reliableMs: number;
 }
@@ -105,6 +113,20 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
   return first < 0 ? 0 : a[first]! - b[first]!;
 }
 
+/**
+ * Whether a successor would get the votes of a quorum before its election times out. Each vote, and also its own, is synced to a log first.
+ * A leader that gave way without that would leave the cluster in elections for as long as the disks are slow.
+ */
+export function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
+  // An etcd or an older Keel reports no time. It counts if it has caught up.
+  const syncsInTime = ({ report, match }: Voter): boolean =>
+    report?.voteMs === undefined ? match >= caughtUpIndex : report.voteMs <= limitMs;
+  const isNear = (voter: Voter): boolean =>
+    voter === successor || (linkBetween(successor, voter)?.lowMs ?? Number.POSITIVE_INFINITY) <= limitMs;
+  const votes = voters.filter((voter) => syncsInTime(voter) && isNear(voter));
+  return votes.includes(successor) && votes.length >= majority(voters.length);
+}
+
 /** Estimates a write at each voter: a round trip to the leader, and one from there to a quorum. It is infinite without a link. */
 function writeTimes(leader: Voter, voters: readonly Voter[], bound: keyof RoundTrip): number[] {
   const quorumMs = costOf(leader, voters)[bound];
@@ -129,7 +151,8 @@ function mayFillUplink(leader: Voter): boolean {
 }
 
 /** Finds the best successor that would clearly serve better than the leader, if there is one. */
-export function decideHandOver(facts: Facts, { caughtUpIndex, reliableMs }: Conditions): HandOver | null {
+export function decideHandOver(facts: Facts, conditions: Conditions): HandOver | null {
+  const { caughtUpIndex, reliableMs } = conditions;
   const { voters } = facts;
   const leader = voters.find(({ id }) => id === facts.leader);
   // No probe shows whether a successor's uplink could carry bulk traffic.
@@ -137,6 +160,7 @@ export function decideHandOver(facts: Facts, { caughtUpIndex, reliableMs }: Cond
   const leaderCost = costOf(leader, voters);
   for (const voter of rankSuccessors(facts)) {
     if (voter.report?.mayLead !== true || voter.match < caughtUpIndex || harmsMost(leader, voter, voters)) continue;
+    if (!canWin(voter, voters, conditions)) continue;
     const successorCost = costOf(voter, voters);
     const gained = leaderCost.unreached.filter((peer) => (linkBetween(voter, peer) ?? UNKNOWN).highMs < reliableMs);
     const lost = successorCost.unreached.filter((peer) => !leaderCost.unreached.includes(peer));

@@ -10,6 +10,7 @@ import { probeLink } from './probe.js';
 
 export interface LinkSurveyParts extends Pick<MemberParts, 'env' | 'raft' | 'hub'> {
   readonly mayLead: () => boolean;
+  readonly syncs: { readonly expectedMs: number };
 }
 
 /** Leader: has all voters measure their links at the same time, and collects their reports. */
@@ -40,5 +41,6 @@ export function* measureLinks(parts: LinkSurveyParts, watch: LinkWatch, forMs: n
     const roundTrip = yield* result;
     if (roundTrip !== null) links.push({ id: String(id), ...roundTrip, baselineMs: watch.baselineMs(id) });
   }
-  return { mayLead: parts.mayLead(), sendsBulk: watch.carriesBulk, links };
+  const voteMs = parts.raft.withholdsVote ? Number.POSITIVE_INFINITY : parts.syncs.expectedMs;
+  return { mayLead: parts.mayLead(), sendsBulk: watch.carriesBulk, voteMs, links };
 }

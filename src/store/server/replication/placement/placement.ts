@@ -7,7 +7,7 @@ import { requestTimeoutMs } from '../../config.js';
 import type { Degraded } from '../../metrics.js';
 import type { MemberParts } from '../parts.js';
 import type { HandOver, Voter } from './decide.js';
-import { decideHandOver, MARGIN_MS } from './decide.js';
+import { canWin, decideHandOver, MARGIN_MS, VOTE_TIMEOUTS } from './decide.js';
 import { findSuspects, linksAmong } from './degraded.js';
 import { Findings } from './findings.js';
 import { HandOverCooldown } from './hand-over-cooldown.js';
@@ -124,6 +124,14 @@ export class Placement {
     });
   }
 
+  /** Leader: makes a short survey, and returns the voters that could win an election now. */
+  *findWinners(forMs: number, limitMs: number): Task<bigint[]> {
+    const { raft, successors } = this.#parts;
+    const election = { caughtUpIndex: raft.lastIndex, limitMs };
+    const { voters } = successors.facts(yield* surveyLinks(this.#parts, this.watch, forMs));
+    return voters.filter((voter) => canWin(voter, voters, election)).map(({ id }) => id);
+  }
+
   #isOurLeader(id: bigint): boolean {
     return id !== 0n && id === this.#parts.raft.leader;
   }
@@ -146,12 +154,13 @@ export class Placement {
     // Two voters share their only link, so there is nothing to compare.
     if (raft.confState.voters.length < 3) return this.#findings.clear();
     const { term, commitIndex } = raft;
-    const reports = yield* surveyLinks(this.#parts, this.watch, Math.max(SURVEY_MS, 2 * config.electionMs));
+    const { electionMs } = config;
+    const reports = yield* surveyLinks(this.#parts, this.watch, Math.max(SURVEY_MS, 2 * electionMs));
     if (!raft.isLeader || raft.term !== term) return;
     successors.surveyed(reports);
     const facts = successors.facts();
     this.#noteLinks(facts.voters);
-    const conditions = { caughtUpIndex: commitIndex, reliableMs: config.electionMs / 4 };
+    const conditions = { caughtUpIndex: commitIndex, limitMs: VOTE_TIMEOUTS * electionMs, reliableMs: electionMs / 4 };
     const handOver = this.#mayHandOver(term) ? decideHandOver(facts, conditions) : null;
     if (env.clock.now() < this.#cooldown.endsAt) {
       if (handOver !== null) this.#surveyAt = Math.min(this.#surveyAt, this.#cooldown.endsAt);

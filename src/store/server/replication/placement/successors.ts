@@ -23,9 +23,9 @@ export class Successors {
     this.#validUntil = this.#parts.env.clock.now() + REPORTS_VALID_MS;
   }
 
-  facts(): Facts {
-    const { env, raft, hub } = this.#parts;
-    const reports = env.clock.now() < this.#validUntil ? this.#reports : null;
+  /** @param reports default: those of the last survey, if it is recent */
+  facts(reports = this.#parts.env.clock.now() < this.#validUntil ? this.#reports : null): Facts {
+    const { raft, hub } = this.#parts;
     const voters = raft
       .status()
       .progress.filter(({ isLearner }) => !isLearner)

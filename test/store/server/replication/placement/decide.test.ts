@@ -4,7 +4,7 @@ import type { Voter } from '../../../../../src/store/server/replication/placemen
 import { decideHandOver, rankSuccessors } from '../../../../../src/store/server/replication/placement/decide.js';
 import { HandOverCooldown } from '../../../../../src/store/server/replication/placement/hand-over-cooldown.js';
 
-const CONDITIONS = { caughtUpIndex: 1, reliableMs: 250 };
+const CONDITIONS = { caughtUpIndex: 1, limitMs: 500, reliableMs: 250 };
 
 const drawnVoter = fc.record({
   match: fc.nat(5),
