@@ -133,6 +133,11 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_INVALID_AUTH_TOKEN: etcd(Code.UNAUTHENTICATED, 'invalid auth token'),
   ERR_INVALID_AUTH_MGMT: etcd(Code.INVALID_ARGUMENT, 'invalid auth management'),
   ERR_AUTH_OLD_REVISION: etcd(Code.INVALID_ARGUMENT, 'revision of auth store is old'),
+  ERR_NARROWING_GRANT: {
+    code: Code.FAILED_PRECONDITION,
+    message:
+      'keel: an etcd member may keep the access that this grant takes away; revoke the permission first, then grant it',
+  },
 
   ERR_DOWNGRADE_VERSION_FORMAT: etcd(Code.INVALID_ARGUMENT, 'wrong downgrade target version format'),
   ERR_DOWNGRADE_TARGET: etcd(Code.INVALID_ARGUMENT, 'invalid downgrade target version'),

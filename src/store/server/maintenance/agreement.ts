@@ -73,12 +73,20 @@ export class Agreement {
 
   /** Returns the error for a client's request that must stay out of the log, where an etcd would apply it. */
   refusalOf(request: InternalRequest): ServerError | null {
-    return disputeOf(this.#parts, request, this.#hasEtcd)?.refusal ?? null;
+    const disputed = disputeOf(this.#parts, request, this.#hasEtcd);
+    if (disputed === null || (disputed.isApplied === true && !this.#knowsEtcd())) return null;
+    return disputed.refusal;
+  }
+
+  /** Whether a member is an etcd for certain. Until it has told its version, a Keel behind an HTTP proxy looks like an etcd. */
+  #knowsEtcd(): boolean {
+    const { hub, membership } = this.#parts;
+    return membership.all().some(({ id }) => hub.runsEtcd(id) && hub.versionOf(id) !== null);
   }
 
   /**
-   * Called for an entry that has changed no key, user or role.
-   * @throws Error if an etcd among the peers may have applied it
+   * Judges an entry on the state before it: call this before the entry is applied, or after it was rejected.
+   * @throws Error if an etcd among the peers may have applied it differently
    */
   check(request: InternalRequest, index: number): void {
     const dispute = disputeOf(this.#parts, request, true)?.dispute;

@@ -71,9 +71,12 @@ export interface ApplierParts {
   readonly slowApplies: SlowApplies;
   /** Called when a lease ends and no call on this member is waiting for that. */
   readonly leaseEnded?: (id: bigint, result: LeaseEnd) => void;
-  /** Throws if a peer may have applied what this member has refused. */
+  /** Throws if a peer may apply the entry differently. It needs the state before the entry. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
 }
+
+/** Requests that can be disputed although Keel applies them. All others are judged only if they are rejected. */
+const DISPUTABLE: ReadonlySet<number> = new Set([InternalKind.ALARM, InternalKind.AUTH_ROLE_GRANT_PERMISSION]);
 
 /**
  * Applies committed entries to the replicated state, in order, and completes this member's proposals among them.
@@ -201,6 +204,7 @@ export class Applier {
     const apply = this.#table[request.kind];
     // Stop rather than skip the entry, or this member would diverge from members of a newer version.
     if (apply === undefined) throw new Error(`apply: this version knows no request of kind ${request.kind}`);
+    if (DISPUTABLE.has(request.kind)) this.#parts.agreement.check(request, index);
     return apply(request, pending, index);
   }
 
@@ -252,10 +256,7 @@ export class Applier {
           return result;
         });
       },
-      [InternalKind.ALARM]: (request, _pending, index) => {
-        this.#parts.agreement.check(request, index);
-        return this.#alarm(request.body);
-      },
+      [InternalKind.ALARM]: ({ body }) => this.#alarm(body),
       [InternalKind.CLUSTER_VERSION_SET]: ({ body }) =>
         this.#setClusterVersion(ClusterVersionSetRequest.decode(body).ver),
       [InternalKind.CLUSTER_MEMBER_ATTR_SET]: ({ body }) => {

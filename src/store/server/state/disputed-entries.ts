@@ -1,10 +1,11 @@
-import type { InternalRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
+import type { InternalRequest, Permission, RequestOp, TxnRequest } from '../../../base/wire/index.js';
 import {
   AlarmRequest,
   AuthRoleGrantPermissionRequest,
   decodeTxnRequest,
   InternalKind,
   OpKind,
+  PermissionType,
 } from '../../../base/wire/index.js';
 import { isValidRange } from '../../auth/index.js';
 import type { ServerError } from '../errors.js';
@@ -42,6 +43,12 @@ const NESTED_PUT: Dispute = {
 const UNCHECKED_IN_ALARM: Dispute = { what: 'a request without permission during an alarm', agreedSince: ['3.6.0'] };
 const EMPTY_RANGE: Dispute = { what: 'the grant of a permission for an empty range', agreedSince: ['3.5.8'] };
 const UNKNOWN_ACTION: Dispute = { what: 'an alarm request with an unknown action', agreedSince: [] };
+/** Keel reads an unknown type as READWRITE, and etcd as no access. */
+const UNKNOWN_TYPE: Dispute = { what: 'the grant of a permission with an unknown type', agreedSince: [] };
+const NARROWING_GRANT: Dispute = {
+  what: 'a grant that narrows a permission, in a role with another permission for the same key',
+  agreedSince: [],
+};
 
 /** The disputes that an update of etcd settles. */
 export const DISPUTES: readonly Dispute[] = [
@@ -61,6 +68,8 @@ export interface Disputed {
   readonly dispute: Dispute;
   /** The error that Keel returns to a client that sends this request. */
   readonly refusal: ServerError;
+  /** Keel applies this request, and so rejects it only while an etcd is a member. */
+  readonly isApplied?: true;
 }
 
 /**
@@ -83,16 +92,40 @@ export function disputeOf(state: DisputedState, request: InternalRequest, withRe
       : null;
   }
   if (txn !== null) return txnDispute(state, txn, withRevisions);
-  if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION) {
-    const { perm } = AuthRoleGrantPermissionRequest.decode(body);
-    if (perm === null || isValidRange(perm.key, perm.rangeEnd)) return null;
-    return { dispute: EMPTY_RANGE, refusal: authRefusal('invalid-management') };
-  }
+  if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION) return grantDispute(state, body);
   if (kind !== InternalKind.ALARM || ACTIONS.includes(AlarmRequest.decode(body).action)) return null;
   return { dispute: UNKNOWN_ACTION, refusal: refusal('ERR_UNKNOWN_METHOD') };
 }
 
 const ACTIONS: readonly number[] = Object.values(AlarmAction);
+const PERMISSION_TYPES: readonly number[] = Object.values(PermissionType);
+
+function grantDispute({ auth }: DisputedState, body: Buffer): Disputed | null {
+  const { name, perm } = AuthRoleGrantPermissionRequest.decode(body);
+  if (perm === null) return null;
+  const invalid = authRefusal('invalid-management');
+  if (!isValidRange(perm.key, perm.rangeEnd)) return { dispute: EMPTY_RANGE, refusal: invalid };
+  const held = auth.permissionsOf(name);
+  if (held === null) return null;
+  if (!PERMISSION_TYPES.includes(perm.permType)) return { dispute: UNKNOWN_TYPE, refusal: invalid, isApplied: true };
+  if (!etcdMayKeepAccess(held, perm)) return null;
+  return { dispute: NARROWING_GRANT, refusal: refusal('ERR_NARROWING_GRANT'), isApplied: true };
+}
+
+/**
+ * Whether a grant takes away access that etcd may keep. etcd compares a grant only with the role's first permission for that key, and
+ * adds a duplicate if their ranges differ (RoleGrantPermission in server/auth/store.go).
+ *
+ * The position in Keel's list proves nothing, because etcd's sort is not stable, and its list may hold duplicates from earlier grants.
+ * Nor does it help if another permission covers the same keys, because that permission can be revoked later.
+ */
+function etcdMayKeepAccess(held: readonly Permission[], granted: Permission): boolean {
+  if (granted.permType === PermissionType.READWRITE) return false;
+  const ofKey = held.filter(({ key }) => key === granted.key);
+  const isNarrowed = ({ rangeEnd, permType }: Permission): boolean =>
+    rangeEnd === granted.rangeEnd && permType !== granted.permType;
+  return ofKey.length > 1 && ofKey.some(isNarrowed);
+}
 
 function txnDispute({ alarms, mvcc }: DisputedState, txn: TxnRequest, withRevisions: boolean): Disputed | null {
   if (alarms.corrupt) return null;

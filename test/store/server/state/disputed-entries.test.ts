@@ -152,6 +152,118 @@ test('a member that applied a disputed entry before it knew its peer stops once 
   expect(follower.failure?.message).toContain('etcd before 3.5.30');
 });
 
+describe('a grant that etcd may apply differently', () => {
+  const { READ, WRITE, READWRITE } = wire.PermissionType;
+  const GRANT = Kind.AUTH_ROLE_GRANT_PERMISSION;
+  const grantOf = (permType: number, key: string, rangeEnd: string) =>
+    wire.AuthRoleGrantPermissionRequest.encode({ name: 'app', perm: { permType, key, rangeEnd } });
+  const NARROWING = grantOf(READ, 'k', 'l');
+  const ask = (cluster: Serving, node: SimNode, body: Buffer, kind: number = GRANT): string =>
+    cluster.call(node, (member, done) => member.auth.ask(kind, body, as('root'), done));
+  const prefixTypes = (cluster: Serving) =>
+    cluster.nodes.map(
+      ({ member }) => member?.inside.auth.permissionsOf('app')?.find(({ rangeEnd }) => rangeEnd === 'l')?.permType,
+    );
+
+  /** A cluster in which app may write the key k, and may read and write the prefix k and the key x. */
+  function withKeyAndPrefix(): Serving {
+    const cluster = withUsers();
+    expect(ask(cluster, cluster.lead, grantOf(READWRITE, 'k', 'l'))).toBe('ok');
+    expect(ask(cluster, cluster.lead, grantOf(READWRITE, 'x', ''))).toBe('ok');
+    cluster.run(500);
+    return cluster;
+  }
+
+  describe.each([
+    ['narrows a prefix beside its key', NARROWING, 'ERR_NARROWING_GRANT'],
+    ['exchanges write for read on a key beside its prefix', grantOf(READ, 'k', ''), 'ERR_NARROWING_GRANT'],
+    ['has an unknown type', grantOf(9, 'y', ''), 'ERR_INVALID_AUTH_MGMT'],
+  ])('because it %s', (_, body, code) => {
+    test('is rejected beside an etcd before it reaches the log', () => {
+      const cluster = withKeyAndPrefix();
+      const { raft } = (cluster.lead.member as Member).inside;
+      const { lastIndex } = raft;
+      leaderIsEtcd(cluster, cluster.follower, '3.7.5');
+      expect(ask(cluster, cluster.follower, body)).toBe(code);
+      expect(raft.lastIndex).toBe(lastIndex);
+    });
+
+    test('stops a member beside an etcd if it is in the log', () => {
+      const cluster = withKeyAndPrefix();
+      const { follower } = cluster;
+      leaderIsEtcd(cluster, follower, '3.7.5');
+      append(cluster, 'root', GRANT, body);
+      expect(follower.failure?.message).toMatch(/grant.*permission.*is etcd 3\.7\.5/);
+    });
+
+    test('is accepted by a cluster of Keel alone, and stops no member', () => {
+      const cluster = withKeyAndPrefix();
+      expect(ask(cluster, cluster.follower, body)).toBe('ok');
+      cluster.run(2000);
+      expect(cluster.nodes.map((node) => node.ready)).toEqual([true, true, true]);
+    });
+  });
+
+  test('is not one that repeats, widens, adds a range, narrows the only permission of a key, or follows a revoke', () => {
+    const cluster = withKeyAndPrefix();
+    const { follower } = cluster;
+    leaderIsEtcd(cluster, follower, '3.7.5');
+    const harmless = [
+      grantOf(WRITE, 'k', ''),
+      grantOf(READWRITE, 'k', ''),
+      grantOf(READ, 'k', 'm'),
+      grantOf(READ, 'x', ''),
+    ];
+    expect(harmless.map((body) => ask(cluster, follower, body))).toEqual(['ok', 'ok', 'ok', 'ok']);
+    const revoke = wire.AuthRoleRevokePermissionRequest.encode({ role: 'app', key: 'k', rangeEnd: 'l' });
+    expect(ask(cluster, follower, revoke, Kind.AUTH_ROLE_REVOKE_PERMISSION)).toBe('ok');
+    expect(ask(cluster, follower, NARROWING)).toBe('ok');
+    cluster.run(1000);
+    expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
+  });
+
+  test('stops no member if its user may not grant', () => {
+    const cluster = withKeyAndPrefix();
+    leaderIsEtcd(cluster, cluster.follower, '3.7.5');
+    append(cluster, 'app', GRANT, NARROWING);
+    expect(prefixTypes(cluster)).toEqual([READWRITE, READWRITE, READWRITE]);
+  });
+
+  test('is accepted while a peer behind an HTTP proxy has not said what it is', () => {
+    const cluster = withKeyAndPrefix();
+    const { follower } = cluster;
+    const { hub } = (follower.member as Member).inside;
+    vi.spyOn(hub, 'runsEtcd').mockReturnValue(true);
+    vi.spyOn(hub, 'versionOf').mockReturnValue(null);
+    cluster.run(500);
+    expect(ask(cluster, follower, NARROWING)).toBe('ok');
+  });
+
+  test('is applied by a cluster of Keel alone that restarts one member at a time after a power cut', () => {
+    const cluster = withKeyAndPrefix();
+    expect(ask(cluster, cluster.lead, NARROWING)).toBe('ok');
+    for (const node of cluster.nodes) node.crash('none');
+    for (const node of cluster.nodes) {
+      node.start();
+      cluster.run(5000);
+    }
+    expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
+  });
+
+  test('is applied and noted by the member of a trial', () => {
+    const cluster = withKeyAndPrefix();
+    const trial = cluster.follower;
+    trial.crash('process');
+    trial.configure({ trial: true });
+    trial.start();
+    cluster.run(2000);
+    leaderIsEtcd(cluster, trial, '3.7.5');
+    append(cluster, 'root', GRANT, NARROWING);
+    expect(trial.member?.inside.agreement.met.size).toBe(1);
+    expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
+  });
+});
+
 test('a downgrade that an etcd has enabled is stored, and a client of Keel can cancel it', () => {
   const cluster = new Serving();
   const rows = () => cluster.members().map(({ inside }) => isDowngrading(inside.backend));
