@@ -10,7 +10,7 @@ import { answerOf, revisionOf, WatchStream } from './answers.js';
 import { knownDifference, LISTED } from './known.js';
 import { headerless, masked } from './masks.js';
 import type { Operation } from './operations.js';
-import { resolve, STREAMS } from './operations.js';
+import { ROLE, resolve, STREAMS } from './operations.js';
 import type { Pair } from './pair.js';
 
 /** The two did not do the same. */
@@ -34,7 +34,7 @@ interface Streams {
 
 /**
  * Does one history to both, a step at a time, and compares what they say. Steps go on from whatever an earlier history
- * left, but for its keys, leases and watchers.
+ * left, but for its keys, leases, permissions and watchers.
  */
 export class History {
   readonly #pair: Pair;
@@ -70,6 +70,8 @@ export class History {
     await this.#call('KV/DeleteRange', { key: '\0', range_end: '\0' });
     const { body } = await answerOf(this.#pair.etcd, methodOf('Lease/LeaseLeases'), Buffer.alloc(0));
     for (const { ID } of (body?.leases ?? []) as { ID: string }[]) await this.#call('Lease/LeaseRevoke', { ID });
+    await this.#call('Auth/RoleDelete', { role: ROLE });
+    await this.#call('Auth/RoleAdd', { name: ROLE });
     await this.#call('KV/Put', { key: '~', value: 'begin' });
     await this.#call('KV/DeleteRange', { key: '~' });
     if (this.#now > 3) await this.#call('KV/Compact', { revision: String(this.#now), physical: true });
@@ -82,6 +84,7 @@ export class History {
     await this.#settle();
     await this.#call('KV/Range', { key: '\0', range_end: '\0' });
     await this.#call('Lease/LeaseLeases', {});
+    await this.#call('Auth/RoleGet', { role: ROLE });
     await this.#call('Maintenance/HashKV', { revision: String(this.#now) });
     await this.#call('Maintenance/HashKV', {});
   }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../clients/etcd-proto.js';
 import { REPO_ROOT } from '../programs/binaries.js';
 import type { Answer } from './answers.js';
@@ -31,7 +32,27 @@ const RULES: Readonly<Record<string, (answers: Answers) => boolean>> = {
     !req.sort_order &&
     Boolean(req.sort_target) &&
     (Boolean(req.limit) || Number(keel.body?.count) > 10 || keel.text.includes('sort orders')),
+  'permission granted again': ({ rpc, keel, etcd }) => rpc === 'Auth/RoleGet' && differsByDuplicates(keel, etcd),
 };
+
+/**
+ * Whether Keel lists each of etcd's ranges once, with a type that etcd has for that range. Permissions with the same key may come in
+ * any order, because etcd's sort is not stable.
+ */
+function differsByDuplicates(keel: Answer, etcd: Answer): boolean {
+  const ours = (keel.body?.perm ?? []) as Json[];
+  const theirs = (etcd.body?.perm ?? []) as Json[];
+  const rangeOf = ({ key, range_end }: Json): string => JSON.stringify([key, range_end]);
+  const rest = (answer: Answer, perms: Json[]) => ({
+    ...answer,
+    body: { ...answer.body, perm: [...new Set(perms.map(({ key }) => key))] },
+  });
+  return (
+    isDeepStrictEqual(rest(keel, ours), rest(etcd, theirs)) &&
+    isDeepStrictEqual(ours.map(rangeOf).sort(), [...new Set(theirs.map(rangeOf))].sort()) &&
+    ours.every((perm) => theirs.some((other) => isDeepStrictEqual(perm, other)))
+  );
+}
 
 /** Answer as JSON, without the leases of rows that have no value. */
 function withoutBareLeases(answer: Answer): string {

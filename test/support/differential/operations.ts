@@ -96,6 +96,18 @@ const grant = message({
 const call = (rpc: string, req: fc.Arbitrary<Json>): fc.Arbitrary<Operation> =>
   req.map((of) => ({ do: 'call', rpc, req: of }));
 
+/** The role that each history begins with, without permissions. */
+export const ROLE = 'app';
+/** Few ranges, most of them with the same key, so that grants repeat and overlap. */
+const permitted = fc.record({
+  key: fc.constantFrom('a', 'a', 'a', 'b'),
+  range_end: fc.constantFrom('', 'b', 'c', '\0'),
+});
+const grantPermission = fc
+  .tuple(permitted, fc.constantFrom(0, 1, 2))
+  .map(([keys, permType]) => ({ name: ROLE, perm: { ...keys, permType } }));
+const revokePermission = permitted.map((keys) => ({ role: ROLE, ...keys }));
+
 const watchId = fc.oneof({ weight: 6, arbitrary: fc.integer({ min: 0, max: 4 }).map(String) }, extreme);
 const createWatch = watchCreationsOf({
   span,
@@ -187,6 +199,9 @@ export const anyOperation: fc.Arbitrary<Operation> = fc.oneof(
   },
   { weight: 4, arbitrary: fc.record({ do: fc.constant('reopen' as const), stream }) },
   { weight: 30, arbitrary: cut },
+  { weight: 50, arbitrary: call('Auth/RoleGrantPermission', grantPermission) },
+  { weight: 15, arbitrary: call('Auth/RoleRevokePermission', revokePermission) },
+  { weight: 25, arbitrary: call('Auth/RoleGet', fc.constant({ role: ROLE })) },
 );
 
 const REVISION_FIELDS = new Set([
