@@ -21,14 +21,14 @@ export const LAYERS = {
   state: { title: 'the state machine', share: 9, ...CHEAP, load: async () => (await import('./state-layer.js')).state },
   api: {
     title: 'the API',
-    share: 14,
+    share: 13,
     batch: 5,
     hangSeconds: 60,
     load: async () => (await import('./api-layer.js')).api,
   },
   clusters: {
     title: 'clusters',
-    share: 32,
+    share: 29,
     ...COSTLY,
     load: async () => (await import('./cluster-layers.js')).clusters,
   },
@@ -43,6 +43,12 @@ export const LAYERS = {
     share: 6,
     ...COSTLY,
     load: async () => (await import('./divergence-layer.js')).divergence,
+  },
+  lasting: {
+    title: 'faults that last',
+    share: 4,
+    ...COSTLY,
+    load: async () => (await import('./lasting-layer.js')).lasting,
   },
   scenarios: {
     title: 'side scenarios',

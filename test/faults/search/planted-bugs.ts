@@ -213,4 +213,12 @@ const upstream = [
   controllerBug('ended-pod-stays-an-endpoint', 'endpoints/service-pods', '&& !isFinished(pod)', ''),
 ];
 
-export const PLANTED_BUGS = { classic, tuning, holdout, controllers, upstream };
+/** Keel 0.11.0 gave leadership to any voter that was ahead of a slow disk. */
+const elections: PlantedBug[] = [
+  {
+    ...bug('successor-cannot-win', 'server/replication/disk-watch', '&& this.#winners.includes(id)', ''),
+    layer: 'lasting',
+  },
+];
+
+export const PLANTED_BUGS = { classic, tuning, holdout, elections, controllers, upstream };

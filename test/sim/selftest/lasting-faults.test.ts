@@ -2,37 +2,9 @@
 import { expect, test } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { SimNode } from '../../../src/sim/env/node.js';
-import { REQUIRED_CALLS } from '../../../src/sim/selftest/invariants/duties.js';
 import { HandOverHarness } from '../../../src/sim/selftest/scenarios/hand-over/harness.js';
-
-const FOR_GOOD_MS = 3_600_000;
-/** A write, a linearizable read and a renewal. */
-const CALLS = REQUIRED_CALLS.slice(0, 3);
-
-function slowDisk(node: SimNode, syncMs: number): void {
-  node.disk.configure({ syncUs: [1000 * syncMs, 1000 * syncMs] });
-}
-
-/** Each member in `at` has one client for each call. @returns the calls that have never succeeded */
-function unservedCalls({ cluster }: HandOverHarness, at: readonly SimNode[], forMs: number): string[] {
-  const unserved = new Set<string>();
-  const end = cluster.engine.now + 1000 * forMs;
-  for (const node of at) {
-    for (const call of CALLS) {
-      const text = `${node.name} has not ${call.text}`;
-      const again = (): void => void (cluster.engine.now < end && cluster.engine.schedule(200_000, ask));
-      const ok = (): void => {
-        unserved.delete(text);
-        again();
-      };
-      const ask = (): void => node.enter((member) => call.ask(member, { ok, fail: again }));
-      unserved.add(text);
-      ask();
-    }
-  }
-  cluster.run(forMs);
-  return [...unserved];
-}
+import { drawLastingFaults } from '../../faults/search/lasting-layer.js';
+import { FOR_GOOD_MS, slowDisk, unservedCalls } from '../support/lasting-faults.js';
 
 interface Situation {
   readonly size: number;
@@ -147,4 +119,10 @@ test('a leader whose disk hangs for good stays if no election could ever be won,
   unservedCalls(harness, [sound], 20_000);
   expect(unservedCalls(harness, [sound], 10_000)).not.toContain(`${sound.name} has not committed a write`);
   expect(harness.term).toBe(term);
+});
+
+test('the cluster goes on under drawn faults that last, wherever progress is due', () => {
+  const runs = Array.from({ length: 30 }, (_, seed) => drawLastingFaults(seed));
+  const due = runs.filter(({ steps, play }) => play(steps) === 'shown');
+  expect(due.length).toBeGreaterThanOrEqual(10);
 });
