@@ -1,3 +1,5 @@
+// These options give the file a process of its own. A timer that another file has left would draw from the seeded Math.random.
+// @vitest-environment-options { "process": "controllers" }
 import { randomUUID } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -1,4 +1,6 @@
 // @module-tag extended
+// These options give the file a process of its own. A timer that another file has left would draw from the seeded Math.random.
+// @vitest-environment-options { "process": "races" }
 /** Scenarios in which the controllers once broke a rule of test/faults/controllers/rules/. */
 import { expect, test } from 'vitest';
 import { play } from '../../faults/controllers/run.js';
