@@ -31,6 +31,12 @@ const SLOWEST = [
   'e2e/interop/snapshot',
   'base/env/backup/s3',
   'store/server/start/import/crash',
+  'e2e/protections/server',
+  'e2e/syncs/failed',
+  'e2e/syncs/order',
+  'e2e/rolling-restart.long',
+  'e2e/mixed-cluster.long',
+  'cli/history/model',
 ];
 
 /**
