@@ -110,7 +110,10 @@ const SUITES = [
     about: 'faults of hosts and network links, beside etcd 3.7',
     tools: 'etcd-3.7',
     programs: ['go', 'cc', 'ip', 'tc', 'unshare', 'nsenter'],
-    steps: [suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd"')],
+    steps: [
+      suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd"'),
+      suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd" --pairs 100'),
+    ],
   },
   {
     name: 'failover',

@@ -1,5 +1,7 @@
 /** `npm run suite -- hosts`: faults of hosts, lines, disks and names, for Keel and a real etcd, in one table. */
 import { execFileSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -7,16 +9,21 @@ import { buildGoClient } from '../support/clients/go-client.js';
 import type { StoreKind } from '../support/programs/binaries.js';
 import { missingProgram } from '../support/programs/binaries.js';
 import { FAULTS } from './hosts/faults.js';
+import { runPairs } from './hosts/pairs/run.js';
 import type { Row } from './hosts/table.js';
 import { judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel DIR] [--size MB] [--dir DIR] [--keep]
+       npm run suite -- hosts --etcd PATH --pairs N [--seed S] [--jobs N] [--keel DIR] [--dir DIR] [--keep]
 
   --etcd PATH      a real etcd (3.6 or newer) that suffers the same; without it Keel runs alone
   --only LIST      default: all but join
   --repeat N       new clusters for each fault, default 1
+  --pairs N        draws so many pairs of faults, in place of the faults below
+  --seed S         of the first pair, default: random
+  --jobs N         pairs that run at once, default 4
   --keel DIR       another checkout of Keel, built
   --size MB        of the database in join, default 2000
   --dir DIR        where data and logs go, default: the system's temporary directory
@@ -31,6 +38,9 @@ function readOptions() {
     etcd: { type: 'string' },
     only: { type: 'string' },
     repeat: { type: 'string', default: '1' },
+    pairs: { type: 'string' },
+    seed: { type: 'string', default: String(randomInt(1, 1e9)) },
+    jobs: { type: 'string', default: '4' },
     keel: { type: 'string' },
     size: { type: 'string', default: '2000' },
     dir: { type: 'string', default: tmpdir() },
@@ -40,12 +50,27 @@ function readOptions() {
   for (const name of names) if (!Object.hasOwn(FAULTS, name)) throw new Error(`--only ${name}: no such fault`);
   for (const path of [values.etcd, values.dir])
     if (path && !existsSync(path)) throw new Error(`${path} does not exist`);
+  if (values.pairs !== undefined && !values.etcd) throw new Error('--pairs needs --etcd, which is the judge');
+  if (values.pairs !== undefined && values.only) throw new Error('--pairs draws its faults, so it takes no --only');
   if (values.etcd) process.env.KEEL_TEST_ETCD_BIN = resolve(values.etcd);
   if (values.keel) {
     process.env.KEEL_TEST_PROGRAM = resolve(values.keel, 'dist', 'cli', 'keel.js');
     if (!existsSync(process.env.KEEL_TEST_PROGRAM)) throw new Error(`--keel ${values.keel}: no built Keel there`);
   }
-  return { ...values, names, repeat: positive('repeat', values.repeat), size: positive('size', values.size) };
+  return {
+    ...values,
+    names,
+    repeat: positive('repeat', values.repeat),
+    size: positive('size', values.size),
+    pairs: values.pairs === undefined ? undefined : whole('pairs', values.pairs),
+    seed: whole('seed', values.seed),
+    jobs: whole('jobs', values.jobs),
+  };
+}
+
+function whole(name: string, text: string): number {
+  if (!Number.isSafeInteger(Number(text))) throw new Error(`--${name} ${text}: a whole number is needed`);
+  return positive(name, text);
 }
 
 async function main(): Promise<number> {
@@ -56,13 +81,13 @@ async function main(): Promise<number> {
     process.stderr.write(`suite hosts: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
-  const usesGo = options.names.some((name) => FAULTS[name]!.usesGo);
+  const usesGo = !options.pairs && options.names.some((name) => FAULTS[name]!.usesGo);
   const reason = hostsMissing() ?? (usesGo && missingProgram('go'));
   if (reason) {
     process.stderr.write(`suite hosts: ${reason}\n`);
     return 2;
   }
-  const { etcd, names, repeat, size, keep } = options;
+  const { etcd, keel, names, repeat, size, keep, pairs, seed, jobs } = options;
   const kinds: StoreKind[] = etcd ? ['keel', 'etcd'] : ['keel'];
   const beside = etcd && ` / etcd ${/\d\S+/.exec(execFileSync(resolve(etcd), ['--version'], { encoding: 'utf8' }))}`;
   const top = mkdtempSync(join(resolve(options.dir), 'keel-hosts-'));
@@ -70,7 +95,20 @@ async function main(): Promise<number> {
   const remove = (path: string) => rmSync(path, { recursive: true, force: true, maxRetries: 10 });
   const removeAll = () => remove(top);
   process.once('exit', removeAll);
+  const finish = (hasPassed: boolean): number => {
+    if (keep || !hasPassed) {
+      process.off('exit', removeAll);
+      console.log(`logs: ${top}`);
+    }
+    return hasPassed ? 0 : 1;
+  };
   compileTools(top);
+  if (pairs) {
+    // Each running trial listens for the exit of this process.
+    setMaxListeners(0, process);
+    const command = `npm run suite -- hosts --etcd ${etcd}${keel ? ` --keel ${keel}` : ''}`;
+    return finish(await runPairs({ seed, pairs, jobs, top, keep, command }));
+  }
   const goClient = usesGo ? await buildGoClient(join(top, 'go')) : '';
 
   const began = performance.now();
@@ -107,11 +145,7 @@ async function main(): Promise<number> {
   const machine = `${cpus().length} cores, load average ${loadavg()[1]!.toFixed(1)}`;
   console.log(`Keel${beside ?? ''}; times are medians of the rounds. ${machine}, ${took}.\n\n${table(rows)}\n`);
   for (const failure of failures) console.log(`PROBLEM ${failure}`);
-  if (keep || failures.length > 0) {
-    process.off('exit', removeAll);
-    console.log(`logs: ${top}`);
-  }
-  return failures.length === 0 ? 0 : 1;
+  return finish(failures.length === 0);
 }
 
 process.exitCode = await main();

@@ -110,9 +110,9 @@ export class Load {
   }
 }
 
-const valueOfWrite = (n: number): string => String(n).padEnd(256, '.');
+export const valueOfWrite = (n: number): string => String(n).padEnd(256, '.');
 
-async function must(client: RawClient, op: Op): Promise<Response> {
+export async function must(client: RawClient, op: Op): Promise<Response> {
   const result = await client.run(op, CALL_TIMEOUT_MS);
   if (!result.ok) throw new Error(`${op.kind} at ${client.endpoint} failed: ${result.error.message}`);
   return result.value;

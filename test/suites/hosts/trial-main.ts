@@ -1,19 +1,16 @@
 /** The first process in a trial's namespaces. The kernel ends all others when it ends. */
 
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { serialize } from 'node:v8';
-import { DEFAULT_TIMING } from '../../support/servers/cluster/options.js';
 import type { Member } from '../../support/servers/cluster.js';
-import { Cluster } from '../../support/servers/cluster.js';
 import { sleep } from '../../support/servers/member-process.js';
-import { diskFile, setDisk } from './disk.js';
+import { createCluster, findLeader } from './cluster.js';
+import { setDisk } from './disk.js';
 import type { Scene } from './faults.js';
 import { FAULTS, LIMIT_MS } from './faults.js';
 import { Load } from './load.js';
-import { clientAddress, hostName, hostOf, Network, peerAddress } from './network.js';
+import { Network } from './network.js';
 import { statusOf, timeUntil } from './observe.js';
 import type { Round, Trial } from './trial.js';
+import { endTrial } from './trial.js';
 
 /** Lag that counts as level: under steady writes no member is ever quite there. */
 const LEVEL_LAG_MS = 500;
@@ -23,43 +20,10 @@ const CALM_MS = 500;
 const trial: Trial = JSON.parse(process.argv[2]!);
 const fault = FAULTS[trial.fault]!;
 const network = new Network(trial.dir, trial.tools);
-const cluster = await Cluster.create({
-  ...DEFAULT_TIMING,
-  kind: trial.kind,
-  dir: trial.dir,
-  flags: fault.flags ?? [],
-  readyTimeoutMs: 2 * LIMIT_MS,
-  place(name) {
-    const host = hostOf({ name });
-    return {
-      clientHost: clientAddress(host),
-      clientPort: 2379,
-      peerHost: peerAddress(host),
-      peerPort: 2380,
-      ...(fault.usesNames && { peerUrl: `http://${hostName(host)}:2380` }),
-      dataDir: join(trial.dir, 'data', name),
-    };
-  },
-  wrapper: (name) => [
-    ...network.enter(hostOf({ name })),
-    ...(fault.syncMs === undefined ? [] : [join(trial.tools, 'disk'), diskFile(trial.dir, name)]),
-  ],
-});
+const cluster = await createCluster(trial, network, fault);
 const { members } = cluster;
 members.push(await cluster.newcomer('m4'));
 const founders = members.slice(0, 3);
-
-/** Waits until all three agree on a leader. */
-async function findLeader(): Promise<Member> {
-  let leader: Member | undefined;
-  await timeUntil(async () => {
-    const all = await Promise.all(founders.map((member) => statusOf(cluster, member)));
-    leader = founders.find((_, i) => all[i] && all.every((status) => status?.leader === all[i]!.memberId));
-    return leader !== undefined;
-  }, LIMIT_MS);
-  if (!leader) throw new Error('the members do not agree on a leader');
-  return leader;
-}
 
 /** @returns ms until the member has a leader, and all that `sound` has now or had LEVEL_LAG_MS before */
 function level(member: Member, sound: Member, limitMs = LIMIT_MS): Promise<number> {
@@ -74,7 +38,7 @@ function level(member: Member, sound: Member, limitMs = LIMIT_MS): Promise<numbe
 }
 
 async function runRound(round: number): Promise<Round> {
-  const leader = await findLeader();
+  const leader = await findLeader(cluster, founders);
   const [follower, sound] = founders.filter((member) => member !== leader) as [Member, Member];
   const load = new Load(cluster, sound, round);
   const scene: Scene = {
@@ -117,5 +81,4 @@ await cluster.restart(...founders.map(({ name }) => name));
 const rounds: Round[] = [];
 do rounds.push(await runRound(rounds.length));
 while (rounds.length < (fault.rounds ?? 1) && rounds.at(-1)!.levelMs !== Number.POSITIVE_INFINITY);
-writeFileSync(join(trial.dir, 'rounds'), serialize(rounds));
-process.exit(0);
+endTrial(trial, rounds);

@@ -1,20 +1,23 @@
 /** A trial is one fault on one new cluster, in namespaces that end with it: network, mounts and processes. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { deserialize } from 'node:v8';
+import { deserialize, serialize } from 'node:v8';
 import type { StoreKind } from '../../support/programs/binaries.js';
 import { onPath, REPO_ROOT } from '../../support/programs/binaries.js';
 
-export interface Trial {
-  readonly fault: string;
+export interface TrialBase {
   readonly kind: StoreKind;
   /** Folder for logs and data. */
   readonly dir: string;
   /** Folder with the compiled disk.c and line.c. */
   readonly tools: string;
+}
+
+export interface Trial extends TrialBase {
+  readonly fault: string;
   readonly goClient: string;
   readonly joinMegabytes: number;
 }
@@ -66,10 +69,18 @@ export function compileTools(into: string): void {
   }
 }
 
-/** Leaves the members' logs in the trial's folder. @throws if the trial could not be carried out */
-export async function runTrial(trial: Trial): Promise<Round[]> {
+export function runTrial(trial: Trial): Promise<Round[]> {
+  return runInNamespaces(new URL('trial-main.js', import.meta.url), trial);
+}
+
+/**
+ * Leaves the members' logs in the trial's folder.
+ * @returns what the program passed to `endTrial`
+ * @throws if the trial could not be carried out
+ */
+export async function runInNamespaces<Result>(program: URL, trial: TrialBase): Promise<Result> {
   mkdirSync(trial.dir);
-  const main = fileURLToPath(new URL('trial-main.js', import.meta.url));
+  const main = fileURLToPath(program);
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name)));
   const command = ['--pdeathsig', 'KILL', 'unshare', ...UNSHARE, process.execPath, main, JSON.stringify(trial)];
   const child = spawn('setpriv', command, { stdio: ['ignore', 'inherit', 'inherit'], env });
@@ -80,5 +91,11 @@ export async function runTrial(trial: Trial): Promise<Round[]> {
   process.off('exit', kill);
   rmSync(join(trial.dir, 'data'), { recursive: true, force: true });
   if (status !== 0) throw new Error('the trial broke off');
-  return deserialize(readFileSync(join(trial.dir, 'rounds')));
+  return deserialize(readFileSync(join(trial.dir, 'result')));
+}
+
+/** Ends the first process of a trial, and with it all others. */
+export function endTrial(trial: TrialBase, result: unknown): never {
+  writeFileSync(join(trial.dir, 'result'), serialize(result));
+  process.exit(0);
 }

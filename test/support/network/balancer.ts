@@ -8,15 +8,21 @@ import { connect, createServer } from 'node:net';
  */
 export class Balancer {
   readonly #endpoints: readonly string[];
+  readonly #probeTimeoutMs: number | undefined;
   readonly #server = createServer((client) => void this.#forward(client));
   readonly #clients = new Set<Socket>();
 
-  private constructor(endpoints: readonly string[]) {
+  private constructor(endpoints: readonly string[], probeTimeoutMs: number | undefined) {
+    this.#probeTimeoutMs = probeTimeoutMs;
     this.#endpoints = endpoints;
   }
 
-  static async start(endpoints: readonly string[]): Promise<Balancer> {
-    const balancer = new Balancer(endpoints);
+  /** Without `probeTimeoutMs`, a connection waits for a member that does not respond to the probe. */
+  static async start(
+    endpoints: readonly string[],
+    { probeTimeoutMs }: { probeTimeoutMs?: number } = {},
+  ): Promise<Balancer> {
+    const balancer = new Balancer(endpoints, probeTimeoutMs);
     await once(balancer.#server.listen(0, '127.0.0.1'), 'listening');
     return balancer;
   }
@@ -39,7 +45,8 @@ export class Balancer {
   async #firstReady(): Promise<URL | undefined> {
     for (const endpoint of this.#endpoints) {
       const url = new URL(`http://${endpoint}/readyz`);
-      const response = await fetch(url).catch(() => undefined);
+      const signal = this.#probeTimeoutMs === undefined ? null : AbortSignal.timeout(this.#probeTimeoutMs);
+      const response = await fetch(url, { signal }).catch(() => undefined);
       if (response?.ok) return url;
     }
     return undefined;
