@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../../src/base/env/disk/real-disk.js';
@@ -108,6 +109,27 @@ describe('a disk with a pinned directory', needsSystem('posix'), () => {
     for (const now of [0, 1000]) disk.guard.tick(now);
     await until(() => disk.guard.loss !== null);
     expect(disk.guard.loss?.message).toContain(`${at('data')} was replaced`);
+  });
+
+  test('shares one fdatasync among waiting syncs, although comparisons and flushes are queued between them', async () => {
+    disk.guard.pin(at('data'));
+    const [slow, log] = ['slow', 'file'].map((name) => disk.open(at('data', name), { create: true }));
+    // The disk's thread takes all that is queued as one batch, so keep it busy until the last sync is queued.
+    disk.delaySyncs(600_000);
+    await outcomeOf((cb) => slow!.flushed(cb));
+    slow!.sync(() => {});
+    await sleep(200);
+    let fdatasyncs = 0;
+    for (let i = 0; i < 5; i++) {
+      log!.write(i, [Buffer.from('x')]);
+      // Only the first callback of an fdatasync gets its duration.
+      log!.sync((_err, diskMs) => (fdatasyncs += diskMs === undefined ? 0 : 1));
+      log!.flushed(() => {});
+      disk.guard.tick(1000 * i);
+    }
+    disk.delaySyncs(0);
+    for (const file of [slow!, log!]) expect(await outcomeOf((cb) => file.close(cb))).toBeNull();
+    expect(fdatasyncs).toBe(1);
   });
 
   test('takes no other error for a loss than a missing file', () => {
