@@ -80,7 +80,7 @@ test('the commands of the README do what it says', { ...needs('kubectl'), ...TIM
     'node dist/cli/keelctl.js member list': { prints: ['..., started, infra3, ...'] },
     'npm run test:faults': {
       runs: (line) => `${line} -- --seed 1 --runs 1`,
-      prints: ['PASSED: 1 runs of whole clusters ... simulated time ... Nor did 8 runs ...'],
+      prints: ['PASSED: 1 runs of whole clusters ... simulated time ... Nor did 9 runs ...'],
     },
     [PLANT]: { runs: onOneCore, prints: ['the watch of ... gets a wrong response'] },
     'node dist/cli/keel.js bench': {
