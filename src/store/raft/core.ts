@@ -41,6 +41,12 @@ export class Core {
   electionTimeout = 0;
   /** Leader: ticks since the last heartbeats. */
   heartbeatElapsed = 0;
+  /** The last term whose vote is on our disk. */
+  syncedVoteTerm: number;
+  /** The responses to our campaign in this term. Our own vote is among them once it is durable. */
+  readonly votes = new Map<NodeId, boolean>();
+  /** The responses to our current pre-vote. */
+  readonly preVotes = new Map<NodeId, boolean>();
 
   // --- from the thesis: reads (6.4), leadership transfer (3.10) and changes of members (4) ---
 
@@ -70,8 +76,6 @@ export class Core {
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
   readStates: ReadState[] = [];
-  /** The term of the campaign that has begun since the last Ready, else 0. Our own vote counts once that Ready is durable. */
-  candidateTerm = 0;
 
   constructor(config: ResolvedConfig) {
     const { initial } = config;
@@ -90,6 +94,7 @@ export class Core {
     const torn = this.log.lastTerm > initial.hardState.term;
     this.term = torn ? this.log.lastTerm : initial.hardState.term;
     this.vote = torn ? NONE : initial.hardState.vote;
+    this.syncedVoteTerm = this.vote === NONE ? 0 : this.term;
     this.log.applyingBytesMax = config.maxCommittedBytesPerReady;
     // The stored commit index may be too low: it is not synced by itself. See DESIGN.md, configuration changes.
     this.log.commitTo(this.log.confChangesProveCommitted());
@@ -115,7 +120,7 @@ export class Core {
     this.role = Role.PreCandidate;
     this.leader = NONE;
     this.electionElapsed = 0;
-    this.tracker.resetVotes();
+    this.preVotes.clear();
     this.#resetTimer();
     this.trace?.(`becomes pre-candidate in term ${this.term}`);
   }
@@ -127,8 +132,14 @@ export class Core {
     this.#reset(this.term + 1);
     this.role = Role.Candidate;
     this.vote = this.id;
-    this.candidateTerm = this.term;
     this.trace?.(`becomes candidate in term ${this.term}`);
+  }
+
+  /** Returns from a pre-vote to our campaign in this term. */
+  resumeCampaign(): void {
+    assert(this.role === Role.PreCandidate && this.votes.has(this.id), 'raft: there is no campaign to resume');
+    this.role = Role.Candidate;
+    this.trace?.(`becomes candidate in term ${this.term} again`);
   }
 
   becomeLeader(): void {
@@ -165,6 +176,7 @@ export class Core {
     this.pendingConfIndex = 0;
     this.leavingIndex = 0;
     this.mustReplicate = false;
+    this.votes.clear();
     this.reads.reset();
     for (const p of this.tracker.peers) p.reset(this.log.lastIndex + 1);
     this.#resetTimer();
@@ -201,6 +213,11 @@ export class Core {
   /** Whether this member may campaign. */
   get promotable(): boolean {
     return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.lostEntries.withholdsVote;
+  }
+
+  /** Whether an election waits for our disk. A slow disk must delay that election, so we neither start nor support another one. */
+  get isSyncingVote(): boolean {
+    return this.leader === NONE && this.vote !== NONE && this.syncedVoteTerm !== this.term;
   }
 
   /** Leader: an entry of our term is committed, so our commit index covers all earlier terms. */

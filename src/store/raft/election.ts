@@ -3,12 +3,12 @@ import { name } from './core.js';
 import type { Message } from './message.js';
 import { MessageKind } from './message.js';
 import { VoteResult } from './quorum.js';
+import type { NodeId } from './types.js';
 import { NONE, Role } from './types.js';
 
 /** A follower or a candidate starts an election when its timeout has passed (paper, Figure 2). */
 export function tickElection(r: Core): void {
-  // Our vote requests are still waiting for the disk. A slow disk must delay the election, not start another election.
-  if (r.role === Role.Candidate && !r.tracker.hasVoted(r.id)) return;
+  if (r.isSyncingVote) return;
   r.electionElapsed++;
   if (r.electionElapsed < r.electionTimeout) return;
   // A member forgets a silent leader when it campaigns. A member that never campaigns must forget it here.
@@ -41,14 +41,13 @@ function campaignPreVote(r: Core): void {
   r.becomePreCandidate();
   askForVotes(r, MessageKind.PreVote, r.term + 1);
   // Count our own pre-vote at once: it changes neither term nor vote, so it need not wait for the disk.
-  r.tracker.recordVote(r.id, true);
-  countVotes(r);
+  countVote(r, r.id, true);
 }
 
 /** Converts to candidate (paper, Figure 2): a new term, our own vote, a new timeout, and a request to each voter. */
 function campaign(r: Core, transfer: boolean): void {
   r.becomeCandidate();
-  // Our own vote is counted by Raft.persisted(), when it is durable.
+  // Our own vote is counted by voteSynced(), when it is durable.
   askForVotes(r, MessageKind.Vote, r.term, { transfer });
 }
 
@@ -66,9 +65,17 @@ function askForVotes(r: Core, kind: MessageKind, term: number, { transfer = fals
   }
 }
 
-/** Ends the campaign if the recorded votes decide it. A candidate with the votes of a majority becomes the leader. */
-export function countVotes(r: Core): void {
-  const result = r.tracker.voteResult();
+/** Notes that our vote in this term has become durable. */
+export function voteSynced(r: Core): void {
+  r.syncedVoteTerm = r.term;
+  if (r.role === Role.Candidate) countVote(r, r.id, true);
+}
+
+/** Records a voter's first response, and ends the campaign if that decides it. A candidate with the votes of a majority becomes the leader. */
+function countVote(r: Core, from: NodeId, granted: boolean): void {
+  const votes = r.role === Role.PreCandidate ? r.preVotes : r.votes;
+  if (!votes.has(from)) votes.set(from, granted);
+  const result = r.tracker.voteResult(votes);
   if (result === VoteResult.Pending) return;
   if (result === VoteResult.Lost) r.becomeFollower(r.term, NONE);
   else if (r.role === Role.PreCandidate) campaign(r, false);
@@ -77,6 +84,9 @@ export function countVotes(r: Core): void {
 
 /** Handles a response to our vote or pre-vote requests. */
 export function handleVoteResp(r: Core, m: Message): void {
+  // A vote from a slow disk may arrive after our timeout. It still counts, since a pre-vote changes neither term nor vote.
+  const isLateVote = m.kind === MessageKind.VoteResp && !m.reject && r.role === Role.PreCandidate;
+  if (isLateVote && r.votes.has(r.id)) r.resumeCampaign();
   const mine = r.role === Role.PreCandidate ? MessageKind.PreVoteResp : MessageKind.VoteResp;
   if ((r.role !== Role.Candidate && r.role !== Role.PreCandidate) || m.kind !== mine) return;
   // Ignore a pre-vote that was granted for an earlier campaign. A grant carries the term that we asked for.
@@ -85,8 +95,7 @@ export function handleVoteResp(r: Core, m: Message): void {
     `${m.reject ? 'is refused' : 'gets'} the ${r.role === Role.PreCandidate ? 'pre-vote' : 'vote'} of ${name(m.from)}`,
   );
   learnCommit(r, m.commit, m.logTerm);
-  r.tracker.recordVote(m.from, !m.reject);
-  countVotes(r);
+  countVote(r, m.from, !m.reject);
 }
 
 /**

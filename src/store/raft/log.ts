@@ -17,8 +17,8 @@ interface Write {
   /** Last index written that the log still has; 0 if none. Lowered when entries are truncated. */
   last: number;
   readonly snapshot: SnapshotMeta | null;
-  /** Term of the campaign that this Ready began; 0 if none. */
-  readonly candidateTerm: number;
+  /** The term in which we had voted when this Ready was taken; 0 if we had not. */
+  readonly voteTerm: number;
   /** Commit index that is synced because it covers a configuration change; 0 if none. */
   readonly commit: number;
 }
@@ -258,7 +258,7 @@ export class RaftLog {
   }
 
   /** Takes the snapshot or the entries that were not yet handed to the disk. Entries after a snapshot come with the next call. */
-  offer(token: number, candidateTerm: number): Offer {
+  offer(token: number, voteTerm: number): Offer {
     const snapshot = this.#snapshotOffered ? null : this.#snapshot;
     let entries = NO_ENTRIES;
     if (snapshot !== null) this.#snapshotOffered = true;
@@ -269,7 +269,7 @@ export class RaftLog {
     const syncsCommit = this.#mustSyncCommit && !this.hasUnoffered;
     if (syncsCommit) this.#mustSyncCommit = false;
     const commit = syncsCommit ? this.#committed : 0;
-    this.#writes.push({ token, last: entries.length > 0 ? this.lastIndex : 0, snapshot, candidateTerm, commit });
+    this.#writes.push({ token, last: entries.length > 0 ? this.lastIndex : 0, snapshot, voteTerm, commit });
     return { entries, snapshot, syncsCommit };
   }
 

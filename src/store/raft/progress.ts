@@ -3,10 +3,6 @@ import { Inflights } from './inflights.js';
 import { ProgressState } from './status.js';
 import type { NodeId } from './types.js';
 
-/** Response to our vote request. */
-export const Vote = { None: 0, Granted: 1, Rejected: 2 } as const;
-export type Vote = (typeof Vote)[keyof typeof Vote];
-
 /**
  * A leader's view of one member's log, and its mode of sending.
  *
@@ -40,7 +36,6 @@ export class Progress {
   readRound = 0;
   /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
   nudge = false;
-  vote: Vote = Vote.None;
   readonly inflights: Inflights;
 
   // --- for lazy-replication.ts ---
@@ -82,7 +77,6 @@ export class Progress {
     this.session = 0;
     this.owed = 0;
     this.nudge = false;
-    this.vote = Vote.None;
     this.inflights.reset();
   }
 

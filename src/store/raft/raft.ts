@@ -2,7 +2,7 @@ import { assert } from '../../base/util/assert.js';
 import type { RaftConfig } from './config.js';
 import { validate } from './config.js';
 import { Core, name } from './core.js';
-import { countVotes, maybeCampaign, tickElection } from './election.js';
+import { maybeCampaign, tickElection, voteSynced } from './election.js';
 import { ConfChange, Entry, EntryType } from './entry.js';
 import { setHasLocalClients } from './follower.js';
 import { afterMatch, tickLeader } from './leader.js';
@@ -353,10 +353,7 @@ export class Raft {
     this.#persistedToken = token;
     for (let w = r.log.maybePersisted(token); w !== null; w = r.log.maybePersisted(token)) {
       if (w.snapshot !== null) r.tracker.restore(w.snapshot.confState);
-      if (w.candidateTerm === r.term && r.role === Role.Candidate) {
-        r.tracker.recordVote(r.id, true);
-        countVotes(r);
-      }
+      if (w.voteTerm === r.term && r.syncedVoteTerm !== r.term) voteSynced(r);
     }
     if (r.role !== Role.Leader) return;
     const self = r.tracker.get(r.id);
@@ -407,7 +404,7 @@ export class Raft {
       this.#softRole = r.role;
       rd.softState = { leader: r.leader, role: r.role };
     }
-    const offered = r.log.offer(rd.token, r.candidateTerm);
+    const offered = r.log.offer(rd.token, r.vote === NONE ? 0 : r.term);
     rd.entries = offered.entries;
     rd.snapshot = offered.snapshot;
     // Entries after a snapshot come in the next Ready, with the messages and the commit index that depend on them.
@@ -430,7 +427,6 @@ export class Raft {
     rd.readStates = r.readStates;
     r.messages = [];
     r.readStates = [];
-    r.candidateTerm = 0;
     return rd;
   }
 

@@ -38,6 +38,10 @@ function maybeEnterTerm(r: Core, m: Message): boolean {
         r.trace?.(`ignores ${kindName(m)} from ${name(m.from)} for term ${m.term}: ${name(r.leader)} leads`);
         return false;
       }
+      if (m.kind === MessageKind.PreVote && r.isSyncingVote) {
+        r.trace?.(`ignores ${kindName(m)} from ${name(m.from)} for term ${m.term}: our vote is not durable yet`);
+        return false;
+      }
       // A pre-vote only asks about a term; it does not begin it.
       if (m.kind === MessageKind.Vote) enterTermOfCandidate(r, m.term);
       return true;

@@ -2,7 +2,7 @@ import { assert } from '../../base/util/assert.js';
 import { majority } from '../../base/util/majority.js';
 import type { ConfChange } from './entry.js';
 import { ConfChangeType } from './entry.js';
-import { Progress, Vote } from './progress.js';
+import { Progress } from './progress.js';
 import type { VoteResult } from './quorum.js';
 import { quorumValue, voteResult } from './quorum.js';
 import type { ConfState, NodeId } from './types.js';
@@ -127,28 +127,9 @@ export class Tracker {
     return active >= majority(this.voterCount);
   }
 
-  resetVotes(): void {
-    for (const p of this.peers) p.vote = Vote.None;
-  }
-
-  /** Records a voter's first response; later ones are ignored. */
-  recordVote(id: NodeId, granted: boolean): void {
-    const p = this.get(id);
-    if (p !== undefined && p.vote === Vote.None) p.vote = granted ? Vote.Granted : Vote.Rejected;
-  }
-
-  hasVoted(id: NodeId): boolean {
-    return this.get(id)?.vote !== Vote.None;
-  }
-
-  voteResult(): VoteResult {
-    let granted = 0;
-    let rejected = 0;
-    for (const p of this.peers) {
-      if (p.isLearner) continue;
-      if (p.vote === Vote.Granted) granted++;
-      else if (p.vote === Vote.Rejected) rejected++;
-    }
-    return voteResult(granted, rejected, this.voterCount);
+  voteResult(votes: ReadonlyMap<NodeId, boolean>): VoteResult {
+    const ofVoters = this.peers.filter((p) => !p.isLearner).map((p) => votes.get(p.id));
+    const count = (granted: boolean): number => ofVoters.filter((vote) => vote === granted).length;
+    return voteResult(count(true), count(false), this.voterCount);
   }
 }

@@ -26,7 +26,7 @@ type Fault =
 
 function drawFault(rng: Rng, members: readonly number[]): Fault {
   const kind = rng.pick(['down', 'paused', 'link', 'link', 'disk', 'disk', 'disk', 'disk'] as const);
-  if (kind === 'down' || kind === 'paused') return { kind, at: rng.pick(members.slice(1)) };
+  if (kind === 'down' || kind === 'paused') return { kind, at: rng.pick(members) };
   const at = rng.chance(1, 3) ? 0 : rng.pick(members);
   if (kind === 'disk') {
     const syncMs = rng.chance(1, 10) ? Infinity : rng.between(100, rng.pick([SYNC_MS_MAX, SYNC_MS_MAX, 7000]));
@@ -37,7 +37,7 @@ function drawFault(rng: Rng, members: readonly number[]): Fault {
   return { kind, at, to, roundTripMs: rng.pick([20, 100, 400, 1000, 2000, Infinity, Infinity, Infinity]) };
 }
 
-/** Finds a quorum of voters with the first leader, whose members are near each other and sync in time. */
+/** Finds a quorum of voters that are near each other and sync in time. It includes the first leader, unless that does not run. */
 function dueQuorum(voters: number, faults: readonly Fault[]): number[] | undefined {
   const works = (member: number): boolean =>
     faults.every((f) => f.at !== member || f.kind === 'link' || (f.kind === 'disk' && f.syncMs <= SYNC_MS_MAX));
@@ -45,10 +45,10 @@ function dueQuorum(voters: number, faults: readonly Fault[]): number[] | undefin
     faults.some((f) => f.kind === 'link' && f.at === a && f.to.includes(b) && f.roundTripMs > ROUND_TRIP_MS_MAX);
   const all = Array.from({ length: voters }, (_, i) => i);
   const groups = Array.from({ length: 2 ** voters }, (_, bits) => all.filter((member) => (bits >> member) & 1));
-  return groups.find(
-    (group) =>
-      group.includes(0) && 2 * group.length > voters && group.every((a) => works(a) && !group.some((b) => isFar(a, b))),
-  );
+  const isLeaderGone = faults.some((f) => f.at === 0 && (f.kind === 'down' || f.kind === 'paused'));
+  return groups
+    .filter((group) => 2 * group.length > voters && (isLeaderGone || group.includes(0)))
+    .find((group) => group.every((a) => works(a) && !group.some((b) => isFar(a, b))));
 }
 
 function addLearner(harness: HandOverHarness, name: string): SimNode {

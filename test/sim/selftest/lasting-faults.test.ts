@@ -110,7 +110,7 @@ test.each<[string, (follower: SimNode, harness: HandOverHarness) => void]>([
   expect(unservedCalls(harness, followers, 10_000)).toEqual([]);
 });
 
-test('a leader whose disk hangs for good stays if no election could ever be won, and its followers go on writing', () => {
+test('a leader whose disk hangs for good stays if an election would take long, and its followers go on writing', () => {
   const harness = new HandOverHarness(new Rng(1), { size: 3 });
   const { term, leader, followers } = harness;
   const [slow, sound] = followers as [SimNode, SimNode];
@@ -119,6 +119,17 @@ test('a leader whose disk hangs for good stays if no election could ever be won,
   unservedCalls(harness, [sound], 20_000);
   expect(unservedCalls(harness, [sound], 10_000)).not.toContain(`${sound.name} has not committed a write`);
   expect(harness.term).toBe(term);
+});
+
+test.each([1200, 2500])('a leader is elected although the quorum needs a voter with syncs of %i ms', (syncMs) => {
+  for (const seed of SEEDS) {
+    const harness = new HandOverHarness(new Rng(seed), { size: 3 });
+    const { term, leader, followers } = harness;
+    slowDisk(followers[1]!, syncMs);
+    leader.crash('process');
+    expect({ seed, unserved: unservedCalls(harness, followers, 20_000) }).toEqual({ seed, unserved: [] });
+    expect(harness.term).toBeLessThanOrEqual(term + 2);
+  }
 });
 
 test('the cluster goes on under drawn faults that last, wherever progress is due', () => {

@@ -285,3 +285,56 @@ describe('the commit index in an election', () => {
     expect(d.traced).not.toContain('commits up to 2, as it hears');
   });
 });
+
+describe('an election with slow disks', () => {
+  it('is won with a vote that arrives after the timeout', () => {
+    const d = candidate();
+    d.tick(10);
+    expect(d.raft.role).toBe(Role.PreCandidate);
+    d.step(K.VoteResp, 2);
+    expect(d.raft.status()).toMatchObject({ role: Role.Leader, term: 1 });
+  });
+
+  it('adds a late vote to the earlier votes, and not to the pre-votes', () => {
+    const d = new Driver({ voters: [1, 2, 3, 4, 5, 6, 7] });
+    d.campaign();
+    for (const from of [2, 3, 4]) d.step(K.PreVoteResp, from, { term: 1 });
+    d.step(K.VoteResp, 2);
+    d.tick(10);
+    for (const from of [5, 6]) d.step(K.PreVoteResp, from, { term: 2 });
+    d.step(K.VoteResp, 3);
+    expect(d.raft.role).toBe(Role.Candidate);
+    d.step(K.VoteResp, 4);
+    expect(d.raft.status()).toMatchObject({ role: Role.Leader, term: 1 });
+  });
+
+  it.each<[string, () => Driver]>([
+    ['has restarted', () => new Driver({ term: 1, vote: 1 })],
+    ['has led that term', () => leader()],
+  ])('is not won with late votes by a member that %s', (_, make) => {
+    const d = make();
+    d.tick(40);
+    expect(d.raft.role).toBe(Role.PreCandidate);
+    for (const from of [2, 3]) d.step(K.VoteResp, from);
+    expect(d.raft.role).toBe(Role.PreCandidate);
+  });
+
+  it('is not replaced by a voter while its vote waits for the disk', () => {
+    const d = new Driver();
+    d.holdsWrites = true;
+    d.step(K.Vote, 2, { term: 1 });
+    expect([d.tick(60), d.step(K.PreVote, 2, { term: 2 })]).toEqual([[], []]);
+    d.persist();
+    expect(d.step(K.PreVote, 3, { term: 2 })).toHaveLength(1);
+    expect(d.ticksToCampaign()).toBe(10);
+  });
+
+  it('is over for a voter that hears the winner, even if its vote still waits for the disk', () => {
+    const d = new Driver();
+    d.holdsWrites = true;
+    d.step(K.Vote, 2, { term: 1 });
+    d.step(K.Heartbeat, 2);
+    d.tick(10);
+    expect(d.raft.leader).toBe(NONE);
+  });
+});

@@ -89,7 +89,7 @@ describe('a change of the configuration', () => {
 describe('a configuration without voters', () => {
   it('commits nothing and elects nobody', () => {
     const tracker = new Tracker({ voters: [], learners: [1n] }, 4, 1000);
-    expect([tracker.quorumMatch(), tracker.voteResult()]).toEqual([0, VoteResult.Lost]);
+    expect([tracker.quorumMatch(), tracker.voteResult(new Map())]).toEqual([0, VoteResult.Lost]);
   });
 });
 

@@ -26,7 +26,7 @@ const STORE_TIMEOUTS = 3;
 /** The first survey of the successors takes this long, and begins this long before the transfer is due, so that it does not delay it. */
 const SURVEY_TIMEOUTS = 0.2;
 const SURVEY_LEAD_TIMEOUTS = 0.3;
-/** The longest that a candidate waits for votes, in election timeouts. */
+/** A leader that cannot go on accepts votes that take this many election timeouts. A candidate of etcd waits no longer. */
 const CAMPAIGN_TIMEOUTS = 2;
 /** The number of election timeouts between attempts to transfer leadership. A failed attempt blocks proposals for one timeout. */
 const RETRY_TIMEOUTS = 3;
@@ -90,7 +90,7 @@ export class DiskWatch {
       return;
     }
     const waitedMs = Math.max(this.#logTicks, this.#storeTicks) * config.heartbeatMs;
-    // A leader at which every request times out cannot go on. It also gives way to a successor that may need several elections.
+    // A leader at which every request times out cannot go on. It also gives way to a successor whose election is slow.
     const limitMs = (waitedMs >= requestTimeoutMs(config) ? CAMPAIGN_TIMEOUTS : VOTE_TIMEOUTS) * config.electionMs;
     // Later surveys also see the voters that are too far away for the first one.
     const firstMs = SURVEY_TIMEOUTS * this.#electionTicks * config.heartbeatMs;

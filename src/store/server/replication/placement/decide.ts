@@ -115,7 +115,7 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
 
 /**
  * Whether a successor would get the votes of a quorum before its election times out. Each vote, and also its own, is synced to a log first.
- * A leader that gave way without that would leave the cluster in elections for as long as the disks are slow.
+ * A leader that gave way without that would leave the cluster without a leader for seconds, or with older members for good.
  */
 export function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
   // An etcd or an older Keel reports no time. It counts if it has caught up.
