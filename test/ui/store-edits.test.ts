@@ -128,6 +128,8 @@ describe("the store's page", needs('chromium'), () => {
     await button(page, 'Top').click();
     const prefixes = page.getByRole('table', { name: 'Prefix' });
     const first = () => prefixes.locator('tbody tr').first().locator('th, td').allTextContents();
+    // The first order is by CPU time, which depends on the machine.
+    await prefixes.getByRole('button', { name: 'Calls', exact: true }).click();
     await expect.poll(first).toMatchObject({ 0: prefix, 2: '300' });
     await prefixes.getByRole('button', { name: 'In', exact: true }).click();
     await expect.poll(first).toMatchObject({ 0: '/large/', 3: '97.7 KiB' });
