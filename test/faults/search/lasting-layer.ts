@@ -15,6 +15,9 @@ const ROUND_TRIP_MS_MAX = 500;
 /** The cluster must serve for one whole period in one term, and has this many periods to get there. */
 const PERIOD_MS = 15_000;
 const PERIODS = 5;
+/** A leader that could go on may give way only if the election ends within this time. */
+const LEADERLESS_MS_MAX = 3000;
+const SAMPLE_MS = 100;
 
 /** Members are numbered from the first leader on, and the learners come last. */
 type Fault =
@@ -90,6 +93,19 @@ function begin({ scene }: HandOverHarness, nodes: readonly SimNode[], fault: Fau
   }
 }
 
+/** @returns a function that tells the longest time so far in which no member has led, in ms */
+function timeElections({ cluster }: HandOverHarness): () => number {
+  let currentMs = 0;
+  let longestMs = 0;
+  const sample = (): void => {
+    currentMs = cluster.leader() === null ? currentMs + SAMPLE_MS : 0;
+    longestMs = Math.max(longestMs, currentMs);
+    cluster.engine.schedule(1000 * SAMPLE_MS, sample);
+  };
+  sample();
+  return () => longestMs;
+}
+
 interface LastingRun extends SteppedRun<Fault> {
   play(faults: readonly Fault[], note?: Note): 'shown' | 'not due';
 }
@@ -111,10 +127,16 @@ export function drawLastingFaults(seed: number): LastingRun {
       note(`${harness.leader.name} leads in term ${harness.term}`);
       for (const fault of faults) note(begin(harness, nodes, fault));
       const asked = quorum.map((member) => nodes[member]!);
+      const longestElectionMs = timeElections(harness);
       let problem = '';
       for (let period = 0; period < PERIODS; period++) {
         const { term } = harness;
         const unserved = unservedCalls(harness, asked, PERIOD_MS);
+        if (quorum.includes(0) && longestElectionMs() > LEADERLESS_MS_MAX) {
+          throw new Error(
+            `I17 progress: the first leader could go on, but no member led for ${longestElectionMs()} ms`,
+          );
+        }
         // A new leader may be out of reach for a part of the quorum.
         const isServed = asked.some(({ name }) => !unserved.some((text) => text.startsWith(`${name} `)));
         // The first period may have been served before the faults took effect.
