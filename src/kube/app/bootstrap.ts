@@ -1,5 +1,6 @@
-/** Creates the objects that every cluster starts with. Idempotent. Source: kubernetes storage layout and defaults. */
+/** Creates and restores the objects that every cluster starts with. Source: kube-apiserver, pkg/controlplane/controller. */
 import { randomUUID } from 'node:crypto';
+import type { Logger } from '../../base/util/interfaces/log.js';
 import { ApiError } from '../api/api-error.js';
 import type { KubeObject } from '../api/object.js';
 import { timeText } from '../api/time-text.js';
@@ -8,6 +9,9 @@ import type { ObjectStore } from '../apiserver/registry/index.js';
 import type { Resources } from '../apiserver/rest/resource.js';
 import { serverContext } from '../apiserver/rest/server-user.js';
 import { DEFAULT_ACCOUNT, rootCaMap } from '../controllers/namespace-content.js';
+import type { KubeClock } from '../util/clock.js';
+import { sleep } from '../util/clock.js';
+import { messageOf } from '../util/thrown.js';
 
 export interface BootstrapOptions {
   readonly kinds: Kinds;
@@ -27,6 +31,8 @@ export interface BootstrapOptions {
 }
 
 const CONTEXT = serverContext('kube-apiserver');
+/** Interval at which kube-apiserver looks for its Service. */
+const RESTORE_MS = 10_000;
 const NAMESPACES = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
 const PRIORITIES = { 'system-cluster-critical': 2_000_000_000, 'system-node-critical': 2_000_001_000 };
 const CRITICAL: Readonly<Record<string, string>> = {
@@ -35,12 +41,9 @@ const CRITICAL: Readonly<Record<string, string>> = {
   'system-node-critical': 'Used for system critical pods that must not be moved from their current node.',
 };
 
+/** Runs once, at the start of a server. The endpoints of the Service `kubernetes` then lead to this server. */
 export async function bootstrap(options: BootstrapOptions): Promise<void> {
-  await Promise.all(
-    NAMESPACES.map((name) =>
-      ensure(options, '', 'namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
-    ),
-  );
+  await ensureNamespaces(options);
   await Promise.all([
     ...Object.entries(PRIORITIES).map(([name, value]) =>
       ensure(options, 'scheduling.k8s.io', 'priorityclasses', {
@@ -51,15 +54,60 @@ export async function bootstrap(options: BootstrapOptions): Promise<void> {
         description: CRITICAL[name],
       }),
     ),
-    ensure(options, 'networking.k8s.io', 'servicecidrs', {
-      apiVersion: 'networking.k8s.io/v1',
-      kind: 'ServiceCIDR',
-      metadata: { name: 'kubernetes' },
-      spec: { cidrs: [options.serviceCidr] },
-    }),
-    ensure(options, '', 'configmaps', authenticationConfig(options)),
+    ensureServiceCidr(options),
+    ensureAuthenticationConfig(options),
     ensureKubernetesService(options),
+    publishEndpoints(options, 'replace'),
   ]);
+}
+
+/**
+ * Creates the built-in objects again after somebody has deleted them. It never changes an object that exists, so
+ * several servers on one store do not overwrite each other.
+ * @returns a function that ends the loop. It does not wait for a running pass, which may be waiting for the store.
+ */
+export function startRestoring(options: BootstrapOptions, clock: KubeClock, log: Logger): () => void {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const steps = [
+    ensureNamespaces,
+    ensureServiceCidr,
+    ensureAuthenticationConfig,
+    ensureKubernetesService,
+    () => publishEndpoints(options, 'keep'),
+  ];
+  const warn = (err: unknown): void => {
+    if (!signal.aborted) log.warn('built-in objects could not be restored; will try again', { error: messageOf(err) });
+  };
+  const run = async (): Promise<void> => {
+    await sleep(clock, RESTORE_MS, signal);
+    while (!signal.aborted) {
+      // A quota or webhook that rejects one object must not hold up the others.
+      const results = await Promise.allSettled(steps.map((step) => step(options)));
+      const failed = results.find((result) => result.status === 'rejected');
+      if (failed !== undefined) warn(failed.reason);
+      await sleep(clock, RESTORE_MS, signal);
+    }
+  };
+  void run();
+  return () => stopping.abort();
+}
+
+async function ensureNamespaces(options: BootstrapOptions): Promise<void> {
+  await Promise.all(
+    NAMESPACES.map((name) =>
+      ensure(options, '', 'namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
+    ),
+  );
+}
+
+function ensureServiceCidr(options: BootstrapOptions): Promise<void> {
+  return ensure(options, 'networking.k8s.io', 'servicecidrs', {
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'ServiceCIDR',
+    metadata: { name: 'kubernetes' },
+    spec: { cidrs: [options.serviceCidr] },
+  });
 }
 
 /**
@@ -83,8 +131,9 @@ export async function ensurePodNeeds(
 }
 
 /** Tells servers behind the aggregation layer which client certificates to trust. */
-function authenticationConfig({ clientCa, frontProxyCa }: BootstrapOptions): KubeObject {
-  return {
+function ensureAuthenticationConfig(options: BootstrapOptions): Promise<void> {
+  const { clientCa, frontProxyCa } = options;
+  return ensure(options, '', 'configmaps', {
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: { name: 'extension-apiserver-authentication', namespace: 'kube-system' },
@@ -96,7 +145,7 @@ function authenticationConfig({ clientCa, frontProxyCa }: BootstrapOptions): Kub
       'requestheader-group-headers': '["X-Remote-Group"]',
       'requestheader-username-headers': '["X-Remote-User"]',
     },
-  };
+  });
 }
 
 async function ensureKubernetesService(options: BootstrapOptions): Promise<void> {
@@ -115,9 +164,15 @@ async function ensureKubernetesService(options: BootstrapOptions): Promise<void>
       ports: [{ name: 'https', port: 443, protocol: 'TCP', targetPort: options.port }],
     },
   });
+}
+
+/** What becomes of endpoints that exist already. */
+type IfPresent = 'replace' | 'keep';
+
+async function publishEndpoints(options: BootstrapOptions, ifPresent: IfPresent): Promise<void> {
   if (!options.publishesEndpoints) return;
   const ports = [{ name: 'https', port: options.port, protocol: 'TCP' }];
-  await publish(options, '', 'endpoints', {
+  await publish(options, ifPresent, '', 'endpoints', {
     apiVersion: 'v1',
     kind: 'Endpoints',
     metadata: {
@@ -127,7 +182,7 @@ async function ensureKubernetesService(options: BootstrapOptions): Promise<void>
     },
     subsets: [{ addresses: [{ ip: options.address }], ports }],
   });
-  await publish(options, 'discovery.k8s.io', 'endpointslices', {
+  await publish(options, ifPresent, 'discovery.k8s.io', 'endpointslices', {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
     metadata: { name: 'kubernetes', namespace: 'default', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
@@ -163,10 +218,16 @@ async function ensure(
 }
 
 /**
- * Creates or updates the object: the port may have changed since the last start. Bypasses the validation of Endpoints,
- * which refuses loopback addresses: a server for one machine has no others.
+ * Writes the object directly into the store. The validation of Endpoints rejects loopback addresses, and a server for
+ * one machine has no others.
  */
-async function publish(options: BootstrapOptions, group: string, plural: string, object: KubeObject): Promise<void> {
+async function publish(
+  options: BootstrapOptions,
+  ifPresent: IfPresent,
+  group: string,
+  plural: string,
+  object: KubeObject,
+): Promise<void> {
   const kind = options.kinds.findResource(group, plural);
   if (kind === undefined) return;
   const { namespace = '', name = '' } = object.metadata;
@@ -174,6 +235,7 @@ async function publish(options: BootstrapOptions, group: string, plural: string,
     namespace,
     name,
     (old) => {
+      if (old !== null && ifPresent === 'keep') return { unchanged: true };
       const { uid = randomUUID(), creationTimestamp = timeText(options.now()) } = old?.metadata ?? {};
       return { object: { ...object, metadata: { ...old?.metadata, ...object.metadata, uid, creationTimestamp } } };
     },

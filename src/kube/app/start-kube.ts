@@ -37,12 +37,14 @@ import { openRegistry, parseEncryptionConfig } from '../apiserver/registry/index
 import { liveReader } from '../apiserver/rest/live-reader.js';
 import { storeSpecOf } from '../apiserver/rest/object-view.js';
 import { openResources } from '../apiserver/rest/open-resources.js';
+import { REAL_CLOCK } from '../util/clock.js';
 import { isOwnAddress } from '../util/own-address.js';
 import { addressRanges } from './address-ranges.js';
 import { advertisedAddress, firstServiceIp, localHost, serverHosts } from './addresses.js';
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
-import { bootstrap, ensurePodNeeds } from './bootstrap.js';
+import type { BootstrapOptions } from './bootstrap.js';
+import { bootstrap, ensurePodNeeds, startRestoring } from './bootstrap.js';
 import type { ChildProgram } from './child-program.js';
 import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
@@ -110,6 +112,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
       checks.push({ name: 'kubernetes-bin', readyOnly: true, check });
     }
     const api = await openApi(options, store, site, access, checks, onClose);
+    onClose(startRestoring(api.builtIns, REAL_CLOCK, options.log));
     // A webhook or quota may refuse these objects, which must not keep the server from starting.
     await ensurePodNeeds(access, selected, site.pki.ca.cert).catch((err: Error) =>
       options.log.warn('the default objects of namespaces could not be created', { error: err.message }),
@@ -368,7 +371,7 @@ export async function openApi(
   });
   onClose(() => server.stop(GRACE_MS));
   const { port } = own;
-  await bootstrap({
+  const builtIns: BootstrapOptions = {
     ...site,
     kinds,
     resources,
@@ -378,7 +381,8 @@ export async function openApi(
     clientCa,
     frontProxyCa: pki.frontProxyCa.cert,
     publishesEndpoints: options.publishesEndpoints ?? true,
-  });
+  };
+  await bootstrap(builtIns);
   onClose(startAllocationRepairs(access.repairs, log));
   if (rbac !== null) {
     await bootstrapRbac(kinds, resources);
@@ -387,7 +391,7 @@ export async function openApi(
   await definitions.start(SYNC_MS);
   await services.start(SYNC_MS);
   server.probe();
-  return { server, port, advertised };
+  return { server, port, advertised, builtIns };
 }
 
 /** Waits for the store, whose members may still be starting. @throws Error with the reason if none answers */

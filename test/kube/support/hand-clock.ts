@@ -14,6 +14,11 @@ export class HandClock implements KubeClock {
     return this.#passed;
   }
 
+  /** Number of timers that are waiting. */
+  get timers(): number {
+    return this.#timers.size;
+  }
+
   /** Somebody sets the wall's clock. */
   set(byMs: number): void {
     this.#wall += byMs;
