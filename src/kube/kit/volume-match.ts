@@ -29,6 +29,11 @@ export function isFor(volume: PersistentVolume, claim: PersistentVolumeClaim): b
   return ref.namespace === namespace && ref.name === name && (!ref.uid || ref.uid === uid);
 }
 
+/** Whether the volume's claim is gone, so that its reclaim policy applies. */
+export function isReleased({ status }: PersistentVolume): boolean {
+  return status.phase === 'Released' || status.phase === 'Failed';
+}
+
 /** Returns the reference to a claim for a volume's claimRef. */
 export function claimReference(claim: PersistentVolumeClaim) {
   const { namespace = '', name = '', uid = '', resourceVersion = '' } = claim.metadata;

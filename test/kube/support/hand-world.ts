@@ -7,13 +7,19 @@ import { HandClock } from './hand-clock.js';
 
 const keyOf = ({ metadata }: KubeObject): string => `${metadata.namespace ?? ''}/${metadata.name}`;
 
+interface Heard {
+  readonly heard: Map<string, KubeObject>;
+  readonly handlers: Set<InformerHandler>;
+  readonly indexes: Map<string, (object: KubeObject) => readonly string[]>;
+}
+
 /** A fake API server whose objects the test sets, and whose informers get events only when the test sends them. */
 export class HandWorld {
   readonly clock = new HandClock();
   /** Writes so far, as `update nodes /n`. */
   readonly writes: string[] = [];
   readonly #there = new Map<string, Map<string, KubeObject>>();
-  readonly #informers = new Map<string, { heard: Map<string, KubeObject>; handlers: Set<InformerHandler> }>();
+  readonly #informers = new Map<string, Heard>();
 
   readonly context: ControllerContext = {
     client: {
@@ -49,13 +55,36 @@ export class HandWorld {
     }
   }
 
+  /** Stores the objects as a user would, and then delivers them and all writes of the controllers for a second. */
+  async apply(gvr: Gvr, ...objects: KubeObject[]): Promise<void> {
+    for (const object of objects) this.put(gvr, object);
+    for (let round = 0; round < 10; round++) {
+      for (const [plural, stored] of this.#there) {
+        const of = { ...gvr, plural };
+        for (const [key, object] of stored) if (this.#heard(of).heard.get(key) !== object) this.tell(of, object);
+      }
+      await this.clock.pass(100);
+    }
+  }
+
+  /** Removes an object, and tells the informers. */
+  async remove(gvr: Gvr, key: string): Promise<void> {
+    const { heard, handlers } = this.#heard(gvr);
+    const last = heard.get(key)!;
+    heard.delete(key);
+    this.#objects(gvr).delete(key);
+    for (const handler of handlers) handler.delete?.(last, false);
+    await this.apply(gvr);
+  }
+
   #objects({ plural }: Gvr): Map<string, KubeObject> {
     if (!this.#there.has(plural)) this.#there.set(plural, new Map());
     return this.#there.get(plural)!;
   }
 
   #heard({ plural }: Gvr) {
-    if (!this.#informers.has(plural)) this.#informers.set(plural, { heard: new Map(), handlers: new Set() });
+    if (!this.#informers.has(plural))
+      this.#informers.set(plural, { heard: new Map(), handlers: new Set(), indexes: new Map() });
     return this.#informers.get(plural)!;
   }
 
@@ -73,6 +102,7 @@ export class HandWorld {
     };
     return {
       get: async (namespace: string, name: string) => find(`${namespace}/${name}`),
+      list: async () => ({ items: [...objects.values()] }),
       create: (_: string, object: KubeObject) => write('create', object),
       update: (_: string, object: KubeObject) => write('update', object),
       delete: async (namespace: string, name: string) => {
@@ -83,7 +113,7 @@ export class HandWorld {
   }
 
   #informer(gvr: Gvr): Informer {
-    const { heard, handlers } = this.#heard(gvr);
+    const { heard, handlers, indexes } = this.#heard(gvr);
     const list = (): KubeObject[] => [...heard.values()];
     return {
       gvr,
@@ -91,8 +121,8 @@ export class HandWorld {
       whenSynced: async () => {},
       get: (namespace, name) => heard.get(`${namespace}/${name}`),
       list,
-      byIndex: list,
-      addIndex() {},
+      byIndex: (name, value) => list().filter((object) => indexes.get(name)?.(object).includes(value) ?? true),
+      addIndex: (name, of) => void indexes.set(name, of),
       onChange(handler) {
         handlers.add(handler);
         for (const object of heard.values()) handler.add?.(object);

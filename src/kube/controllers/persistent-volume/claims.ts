@@ -28,9 +28,10 @@ import {
   sizeOf,
 } from '../../kit/volume-match.js';
 import { updateStatus } from '../write-status.js';
+import type { Links } from './links.js';
+import { BIND_COMPLETED } from './links.js';
 import { placeFor, unsupportedBy, volumeFor } from './provision.js';
 
-const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
 /** Size of the file system of a volume whose disk has grown, written by the resizer. */
 const PRE_RESIZE = 'volume.alpha.kubernetes.io/pre-resize-capacity';
@@ -39,10 +40,12 @@ const PRE_RESIZE = 'volume.alpha.kubernetes.io/pre-resize-capacity';
 export class ClaimBinder {
   readonly #context: ControllerContext;
   readonly #events: EventRecorder;
+  readonly #links: Links;
 
-  constructor(context: ControllerContext, events: EventRecorder) {
+  constructor(context: ControllerContext, events: EventRecorder, links: Links) {
     this.#context = context;
     this.#events = events;
+    this.#links = links;
   }
 
   async sync(namespace: string, name: string): Promise<void> {
@@ -54,7 +57,7 @@ export class ClaimBinder {
     if (wanted === undefined) return this.#syncUnbound(claim);
     const volume = this.#volume(wanted);
     if (volume === undefined) return this.#pend(claim);
-    if (volume.spec.claimRef && !isFor(volume, claim)) {
+    if (this.#isTaken(volume, claim)) {
       this.#recordEvent(claim, 'FailedBinding', `volume "${wanted}" already bound to a different claim.`);
       return this.#pend(claim);
     }
@@ -65,6 +68,13 @@ export class ClaimBinder {
       return this.#pend(claim);
     }
     return this.#bind(claim, volume);
+  }
+
+  /** Whether the volume belongs to another claim. */
+  #isTaken(volume: PersistentVolume, claim: PersistentVolumeClaim): boolean {
+    if (volume.spec.claimRef) return !isFor(volume, claim);
+    const holder = this.#links.holderOf(volume);
+    return holder !== undefined && holder.metadata.uid !== claim.metadata.uid;
   }
 
   #volume(name: string): PersistentVolume | undefined {
@@ -92,7 +102,10 @@ export class ClaimBinder {
     const { informers } = this.#context;
     const className = classOf(claim);
     const storageClass = className === '' ? undefined : informers.of(STORAGE_CLASSES).get('', className);
-    const volumes = informers.of(PERSISTENT_VOLUMES).list();
+    const volumes = informers
+      .of(PERSISTENT_VOLUMES)
+      .list()
+      .filter((volume) => this.#links.holderOf(volume) === undefined);
     const isLater = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
     // The scheduler chooses for a claim that waits for its first consumer, and reserves the volume.
     const match = bestMatch(claim, isLater ? volumes.filter((volume) => isFor(volume, claim)) : volumes);
@@ -197,7 +210,7 @@ export class ClaimBinder {
     if (volume === null) {
       return this.#lose(claim, 'Bound claim has lost its PersistentVolume. Data on the volume is lost!');
     }
-    if (volume.spec.claimRef && !isFor(volume, claim)) {
+    if (this.#isTaken(volume, claim)) {
       const what = 'Two claims are bound to the same volume, this one is bound incorrectly';
       return this.#lose(claim, what, 'ClaimMisbound');
     }

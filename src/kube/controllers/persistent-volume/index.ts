@@ -15,6 +15,7 @@ import {
 } from '../../kit/index.js';
 import { classOf, lacksStorageClass } from '../../kit/volume-match.js';
 import { ClaimBinder } from './claims.js';
+import { claimKeysOf, Links } from './links.js';
 import { VolumeReclaimer } from './volumes.js';
 
 const NAME = 'persistentvolume-binder-controller';
@@ -25,38 +26,37 @@ export const startPersistentVolumes: StartController = (context) => {
   const classes = context.informers.of(STORAGE_CLASSES);
   const queue = context.queue(NAME);
   const events = context.recorder('persistentvolume-controller');
-  const binder = new ClaimBinder(context, events);
-  const reclaimer = new VolumeReclaimer(context, events, (key) => queue.add(`claim/${key}`));
+  const links = new Links(context.informers);
+  const binder = new ClaimBinder(context, events, links);
+  const reclaimer = new VolumeReclaimer(context, events, links, (key) => queue.add(`claim/${key}`));
   const claimKey = (claim: PersistentVolumeClaim) => `claim/${keyOf(claim)}`;
   const volumeKey = (volume: PersistentVolume) => `volume/${keyOf(volume)}`;
-  const unbound = (which: (claim: PersistentVolumeClaim) => boolean = () => true) =>
+  const unbound = () =>
     claims
       .list()
-      .filter((claim) => claim.status.phase !== 'Bound' && which(claim))
+      .filter((claim) => claim.status.phase !== 'Bound')
       .map(claimKey);
   return runController(context, {
     name: NAME,
     queue,
     sources: [
-      on(claims, (claim, { isDeleted }) =>
-        isDeleted
-          ? volumes
-              .list()
-              .filter(({ metadata, spec }) => {
-                return metadata.name === claim.spec.volumeName || spec.claimRef?.uid === claim.metadata.uid;
-              })
-              .map(volumeKey)
-          : [claimKey(claim)],
-      ),
-      on(volumes, (volume, { old, isDeleted }) => {
-        const { claimRef: ref } = volume.spec;
-        const keys = [volumeKey(volume), ...(ref ? [`claim/${ref.namespace}/${ref.name}`] : [])];
-        const isNew = old === undefined && !isDeleted;
-        const isFree = old?.status.phase !== volume.status.phase && volume.status.phase === 'Available';
-        return isNew || (isFree && !isDeleted) ? [...keys, ...unbound()] : keys;
+      // Kubernetes looks at all claims and volumes every 15 s. Here each change queues all that it may concern.
+      on(claims, (claim, { isDeleted }) => {
+        const keys = [claimKey(claim), ...links.volumesNaming(claim).map(volumeKey)];
+        const named = isDeleted ? volumes.get('', claim.spec.volumeName ?? '') : undefined;
+        return named ? [...keys, volumeKey(named), ...links.claimsNaming(named).map(claimKey)] : keys;
       }),
-      on(classes, ({ metadata }, { isDeleted }) =>
-        isDeleted ? [] : unbound((claim) => classOf(claim) === metadata.name || lacksStorageClass(claim)),
+      on(volumes, (volume, { isDeleted }) => [
+        ...links.claimsNaming(volume).map(claimKey),
+        volumeKey(volume),
+        ...claimKeysOf(volume).map((key) => `claim/${key}`),
+        ...(!isDeleted && volume.status.phase === 'Available' ? unbound() : []),
+      ]),
+      on(classes, ({ metadata }) =>
+        claims
+          .list()
+          .filter((claim) => classOf(claim) === metadata.name || lacksStorageClass(claim))
+          .map(claimKey),
       ),
       // The nodes decide who provisions a volume.
       on(context.informers.of(NODES), (node, { old }) => (old && isOwnNode(old) === isOwnNode(node) ? [] : unbound())),

@@ -1,9 +1,10 @@
 import type { ObjectReference, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
-import { orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
+import { keyOf, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
 import { isOwnVolume, PROVISIONED_BY } from '../../kit/own-volumes.js';
-import { BOUND_BY } from '../../kit/volume-match.js';
+import { BOUND_BY, isReleased } from '../../kit/volume-match.js';
 import { updateStatus } from '../write-status.js';
+import type { Links } from './links.js';
 
 const MIGRATED_TO = 'pv.kubernetes.io/migrated-to';
 
@@ -11,18 +12,22 @@ const MIGRATED_TO = 'pv.kubernetes.io/migrated-to';
 export class VolumeReclaimer {
   readonly #context: ControllerContext;
   readonly #events: EventRecorder;
+  readonly #links: Links;
   readonly #lookAt: (claim: string) => void;
 
   /** @param lookAt queues a claim for binding, by `namespace/name` */
-  constructor(context: ControllerContext, events: EventRecorder, lookAt: (claim: string) => void) {
+  constructor(context: ControllerContext, events: EventRecorder, links: Links, lookAt: (claim: string) => void) {
     this.#context = context;
     this.#events = events;
+    this.#links = links;
     this.#lookAt = lookAt;
   }
 
   async sync(name: string): Promise<void> {
     const volume = this.#context.informers.of(PERSISTENT_VOLUMES).get('', name);
     if (volume === undefined) return;
+    const holder = this.#links.holderOf(volume);
+    if (holder !== undefined) return this.#lookAt(keyOf(holder));
     const ref = volume.spec.claimRef;
     if (!ref) return this.#setPhase(volume, 'Available');
     if (!ref.uid) {
@@ -53,9 +58,8 @@ export class VolumeReclaimer {
   async #release(volume: PersistentVolume): Promise<void> {
     const { name = '', uid = '', annotations = {}, deletionTimestamp } = volume.metadata;
     const { persistentVolumeReclaimPolicy: policy, csi } = volume.spec;
-    if (volume.status.phase === 'Failed') return;
     // The next sync goes on, with the volume as it was written.
-    if (volume.status.phase !== 'Released') return this.#setPhase(volume, 'Released');
+    if (!isReleased(volume)) return this.#setPhase(volume, 'Released');
     if (deletionTimestamp !== undefined || annotations[MIGRATED_TO] !== undefined) return;
     if (policy === 'Recycle') {
       // Freeing the volume would give its files to the next claim.
@@ -74,6 +78,7 @@ export class VolumeReclaimer {
   }
 
   async #fail(volume: PersistentVolume, reason: string, message: string): Promise<void> {
+    if (volume.status.phase === 'Failed') return;
     await this.#setPhase(volume, 'Failed', message);
     this.#events.event(volume, 'Warning', reason, message);
   }
