@@ -1,11 +1,12 @@
 /**
  * Offers folders of this machine for claims: a StorageClass whose volumes lie below one folder. The provisioner creates
- * the PersistentVolumes and pods create the folders. Folders of deleted volumes are removed here.
+ * the PersistentVolumes and pods create the folders. The folder of a released volume is removed with that volume.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PERSISTENT_VOLUMES } from '../../../kit/index.js';
+import { isReleased } from '../../../kit/volume-match.js';
 import { offerStorageClass } from '../../runtime/storage-class.js';
 
 /** @param folder absolute path, for these volumes only @returns a function that ends it */
@@ -13,8 +14,11 @@ export function offerFolders(context: ControllerContext, folder: string): () => 
   const { log, informers } = context;
   const withdraw = offerStorageClass(context, folder);
   const off = informers.of(PERSISTENT_VOLUMES).onChange({
-    delete({ metadata: { name = '' }, spec }) {
-      const path = join(folder, name);
+    delete(volume) {
+      // A volume that was deleted by force may still have its claim, and may be created again for it.
+      if (!isReleased(volume)) return;
+      const { metadata, spec } = volume;
+      const path = join(folder, metadata.name ?? '');
       if (spec.persistentVolumeReclaimPolicy !== 'Delete' || spec.hostPath?.path !== path) return;
       rm(path, { recursive: true, force: true }).catch((err: Error) =>
         log.warn('removing the folder of a deleted volume failed', { path, error: err.message }),

@@ -1,0 +1,26 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { PERSISTENT_VOLUMES } from '../../../../src/kube/kit/index.js';
+import { offerFolders } from '../../../../src/kube/node/process/volumes/claimed-folders.js';
+import { until } from '../../../support/time/until.js';
+import { HandWorld } from '../../support/hand-world.js';
+
+test('the files of a deleted volume are erased only if its claim was gone', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-claimed-'));
+  const world = new HandWorld();
+  onTestFinished(offerFolders(world.context, dir));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const phases = ['Bound', 'Available', 'Pending', 'Released'];
+  for (const phase of phases) {
+    const path = join(dir, phase);
+    mkdirSync(path);
+    const spec = { persistentVolumeReclaimPolicy: 'Delete', hostPath: { path } };
+    const head = { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: phase } };
+    await world.apply(PERSISTENT_VOLUMES, { ...head, spec, status: { phase } });
+    await world.remove(PERSISTENT_VOLUMES, `/${phase}`);
+  }
+  await until(() => !existsSync(join(dir, 'Released')), 'the released volume to be erased');
+  expect(phases.filter((phase) => existsSync(join(dir, phase)))).toEqual(['Bound', 'Available', 'Pending']);
+});
