@@ -3,7 +3,6 @@ import { given } from '../../base/util/objects/given.js';
 import type { PersistentVolumeClaimTemplate, Pod } from '../api/api-types.js';
 import type { StartController } from '../kit/index.js';
 import {
-  controllerOf,
   controllerRef,
   isControlledBy,
   isNamespaceTerminating,
@@ -16,6 +15,8 @@ import {
 } from '../kit/index.js';
 import { isTerminating } from './pods.js';
 
+const BY_CLAIM = 'ephemeral-claim';
+
 function templatesOf(pod: Pod): [volume: string, template: PersistentVolumeClaimTemplate][] {
   return (pod.spec.volumes ?? []).flatMap(({ name, ephemeral }) =>
     ephemeral?.volumeClaimTemplate ? [[name, ephemeral.volumeClaimTemplate]] : [],
@@ -26,6 +27,7 @@ export const startEphemeralVolumes: StartController = (context) => {
   const pods = context.informers.of(PODS);
   const claims = context.informers.of(PERSISTENT_VOLUME_CLAIMS);
   const events = context.recorder('ephemeral_volume');
+  pods.addIndex(BY_CLAIM, (pod) => templatesOf(pod).map(([volume]) => `${keyOf(pod)}-${volume}`));
 
   async function provide(pod: Pod, volume: string, template: PersistentVolumeClaimTemplate): Promise<void> {
     const { namespace = '' } = pod.metadata;
@@ -56,10 +58,8 @@ export const startEphemeralVolumes: StartController = (context) => {
     sources: [
       // Updates are ignored, because a pod's volumes never change.
       on(pods, (pod, { old }) => (old === undefined && templatesOf(pod).length > 0 ? [keyOf(pod)] : [])),
-      on(claims, (claim, { isDeleted }) => {
-        const ref = controllerOf(claim);
-        return isDeleted && ref?.kind === 'Pod' ? [`${claim.metadata.namespace}/${ref.name}`] : [];
-      }),
+      // The deleted claim may be the pod's own, or another one that had taken the name.
+      on(claims, (claim, { isDeleted }) => (isDeleted ? pods.byIndex(BY_CLAIM, keyOf(claim)).map(keyOf) : [])),
     ],
     workers: 2,
     async sync(key) {

@@ -1,13 +1,15 @@
 /**
  * Removes the finalizers of StorageObjectInUseProtection from deleted claims that no pod uses, from deleted volumes that
- * are not bound, and from deleted classes of attributes that no claim or volume names.
+ * are not bound, and from deleted classes of attributes that no claim or volume names. Objects that are not deleted get
+ * a missing finalizer back, because `kubectl replace` removes it.
  */
 
 import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from '../api/api-types.js';
-import { claimsOf } from '../api/pod-claims.js';
+import { claimNameOf, claimsOf } from '../api/pod-claims.js';
 import { attributesClassesOf } from '../apiserver/admission/quota-usage.js';
 import type { Gvr, Source, StartController } from '../kit/index.js';
 import {
+  isControlledBy,
   keyOf,
   on,
   orNull,
@@ -31,13 +33,15 @@ export const startClaimProtection = protection<PersistentVolumeClaim>({
   name: 'persistentvolumeclaim-protection-controller',
   gvr: PERSISTENT_VOLUME_CLAIMS,
   finalizer: 'kubernetes.io/pvc-protection',
-  sources: ({ informers }) => [on(informers.of(PODS), (pod, { isDeleted }) => (isDeleted ? claimKeysOf(pod) : []))],
+  sources: ({ informers }) => [
+    on(informers.of(PODS), (pod, { isDeleted }) => (isDeleted || isShutDown(pod) ? claimKeysOf(pod) : [])),
+  ],
   // Read live: a pod that has just been scheduled may not have reached the informer.
   isInUse:
     ({ client }) =>
     async (claim) => {
       const { items } = await client.resource(PODS).list(claim.metadata.namespace ?? '');
-      return items.some((pod) => Boolean(pod.spec.nodeName) && claimKeysOf(pod).includes(keyOf(claim)));
+      return items.some((pod) => protects(pod, claim));
     },
 });
 
@@ -74,23 +78,45 @@ function protection<T extends Protected>(of: Protection<T>): StartController {
   return (context) => {
     const objects = context.informers.of<Gvr<T>, { readonly object: T }>(of.gvr);
     const isInUse = of.isInUse(context);
+    const setFinalizers = (object: T, finalizers: string[]) => {
+      const metadata = { ...object.metadata, finalizers };
+      return orNull(context.client.resource(of.gvr).update(metadata.namespace ?? '', { ...object, metadata }));
+    };
     return runController(context, {
       name: of.name,
-      sources: [
-        on(objects, (object) => (isTerminating(object) ? [keyOf(object)] : [])),
-        ...(of.sources?.(context) ?? []),
-      ],
+      sources: [on(objects), ...(of.sources?.(context) ?? [])],
       async sync(key) {
         const { namespace, name } = splitKey(key);
         const object = objects.get(namespace, name);
-        const finalizers = object?.metadata.finalizers ?? [];
-        if (object === undefined || !isTerminating(object) || !finalizers.includes(of.finalizer)) return;
-        if (await isInUse(object)) return;
-        const metadata = { ...object.metadata, finalizers: finalizers.filter((other) => other !== of.finalizer) };
-        await orNull(context.client.resource(of.gvr).update(namespace, { ...object, metadata }));
+        if (object === undefined) return;
+        const { finalizers = [] } = object.metadata;
+        const isProtected = finalizers.includes(of.finalizer);
+        if (!isTerminating(object)) {
+          if (!isProtected) await setFinalizers(object, [...finalizers, of.finalizer]);
+        } else if (isProtected && !(await isInUse(object))) {
+          await setFinalizers(
+            object,
+            finalizers.filter((other) => other !== of.finalizer),
+          );
+        }
       },
     });
   };
+}
+
+/**
+ * Whether the pod keeps a deleted claim. A pod that has shut down gives up the claims of its ephemeral volumes: it owns
+ * them, so its deletion in the foreground waits for them.
+ */
+function protects(pod: Pod, claim: PersistentVolumeClaim): boolean {
+  if (!pod.spec.nodeName) return false;
+  const volumes = (pod.spec.volumes ?? []).filter((volume) => claimNameOf(pod, volume) === claim.metadata.name);
+  return volumes.some(({ ephemeral }) => !ephemeral || (isControlledBy(claim, pod) && !isShutDown(pod)));
+}
+
+/** Whether the kubelet has confirmed the pod's end, or the pod was deleted by force. Only finalizers keep it then. */
+function isShutDown(pod: Pod): boolean {
+  return isTerminating(pod) && pod.metadata.deletionGracePeriodSeconds === 0;
 }
 
 /** Returns the keys of the claims that a pod uses. */

@@ -43,3 +43,15 @@ test("an ephemeral volume leaves another owner's claim of the same name alone", 
   expect(world.writes).toEqual([]);
   await controller.stop();
 });
+
+test('an ephemeral volume gets its claim as soon as another claim has freed the name', async () => {
+  const world = new HandWorld();
+  const metadata = { name: 'p-work', namespace: 'default' };
+  await world.apply(PERSISTENT_VOLUME_CLAIMS, { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec });
+  world.tell(PODS, pod);
+  const controller = startEphemeralVolumes(world.context);
+  await world.clock.pass(3_600_000);
+  await world.remove(PERSISTENT_VOLUME_CLAIMS, 'default/p-work');
+  expect(world.writes).toEqual(['create persistentvolumeclaims default/p-work']);
+  await controller.stop();
+});
