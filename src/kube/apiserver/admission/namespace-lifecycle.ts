@@ -3,11 +3,13 @@
  * namespaces.
  */
 
-import { forbidden, notFound } from '../../api/api-error.js';
+import type { ResourceName } from '../../api/api-error.js';
+import { conflict, forbidden, notFound } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 
+const NAMESPACES = { group: '', plural: 'namespaces' };
 const IMMORTAL = ['default', 'kube-system', 'kube-public'];
 /** Time after a deletion during which the cache may not show it yet, so that the namespace is read live. */
 const DOUBT_MS = 30_000;
@@ -40,17 +42,21 @@ export class NamespaceLifecycle implements AdmissionPlugin {
     // LocalSubjectAccessReviews may ask about a namespace that does not exist.
     if (!kind.namespaced || namespace === '' || operation === 'DELETE') return;
     if (kind.plural === 'localsubjectaccessreviews') return;
-    const object = await this.#find(namespace);
-    if (object === null) throw notFound({ group: '', plural: 'namespaces' }, namespace);
-    if (operation !== 'CREATE' || !isTerminating(object)) return;
-    const why = `unable to create new content in namespace ${namespace} because it is being terminated`;
-    throw forbidden(resource, name, why, [
-      {
-        reason: 'NamespaceTerminating',
-        message: `namespace ${namespace} is being terminated`,
-        field: 'metadata.namespace',
+    const seen = await this.#find(namespace);
+    if (seen === null) throw notFound(NAMESPACES, namespace);
+    if (operation !== 'CREATE') return;
+    mustBeActive(seen, resource, name);
+    request.guardNamespace?.({
+      resourceVersion: seen.metadata.resourceVersion ?? '',
+      recheck: async () => {
+        const current = await this.#live.get('', 'namespaces', '', namespace);
+        if (current === null) throw notFound(NAMESPACES, namespace);
+        mustBeActive(current, resource, name);
+        if (current.metadata.uid === seen.metadata.uid) return current.metadata.resourceVersion ?? '';
+        // The object was admitted by the labels and quotas of a namespace that is gone.
+        throw conflict(resource, name, `the namespace ${namespace} was deleted and created again; please try again`);
       },
-    ]);
+    });
   }
 
   /** Reads a namespace live if the cache may miss its deletion. */
@@ -70,6 +76,10 @@ export class NamespaceLifecycle implements AdmissionPlugin {
   }
 }
 
-function isTerminating(namespace: KubeObject): boolean {
-  return namespace.status?.phase === 'Terminating' || namespace.metadata.deletionTimestamp !== undefined;
+/** @throws ApiError 403 for the new object with this name */
+function mustBeActive({ metadata, status }: KubeObject, resource: ResourceName, name: string): void {
+  if (status?.phase !== 'Terminating' && metadata.deletionTimestamp === undefined) return;
+  const why = `unable to create new content in namespace ${metadata.name} because it is being terminated`;
+  const message = `namespace ${metadata.name} is being terminated`;
+  throw forbidden(resource, name, why, [{ reason: 'NamespaceTerminating', message, field: 'metadata.namespace' }]);
 }

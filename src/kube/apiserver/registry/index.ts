@@ -5,9 +5,11 @@ export { EncodedObject } from './encoded-object.js';
 export type { EncryptionOf } from './encryption.js';
 export { parseEncryptionConfig } from './encryption-config.js';
 export type {
+  CreateOptions,
   EventType,
   ListOptions,
   ListPosition,
+  NamespaceGuard,
   ObjectFilter,
   ObjectStore,
   Preconditions,

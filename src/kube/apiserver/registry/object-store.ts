@@ -144,12 +144,26 @@ export interface UpdateOptions {
   readonly dryRun?: boolean;
 }
 
+/** Makes a create conditional on its namespace, which may be deleted while the request waits for admission. */
+export interface NamespaceGuard {
+  /** Version of the namespace that allowed the create. */
+  readonly resourceVersion: string;
+  /** Called if the namespace has changed since. @returns its current version @throws ApiError to reject the create */
+  recheck(): Promise<string>;
+}
+
+export interface CreateOptions {
+  /** Does everything but the write. */
+  readonly dryRun?: boolean;
+  readonly guard?: NamespaceGuard | undefined;
+}
+
 export interface ObjectStore {
   /**
    * @returns the object with its resourceVersion
    * @throws ApiError 409 AlreadyExists
    */
-  create(namespace: string, name: string, object: KubeObject, options?: { dryRun?: boolean }): Promise<KubeObject>;
+  create(namespace: string, name: string, object: KubeObject, options?: CreateOptions): Promise<KubeObject>;
   /**
    * @param resourceVersion '0': any state; N: not older than N; undefined: newest
    * @throws ApiError 404

@@ -11,6 +11,7 @@ import { KeyQueue } from './key-queue.js';
 import { ListPages, listOf } from './list-pages.js';
 import { ObjectReader } from './object-reader.js';
 import type {
+  CreateOptions,
   ListOptions,
   ObjectFilter,
   ObjectList,
@@ -53,6 +54,7 @@ export interface PrefixStoreParts {
   readonly client: KeelClient;
   readonly spec: StoreSpec;
   readonly keyPrefix: KeyPrefix;
+  readonly namespaceKeys: KeyPrefix;
   readonly cache: WatchCache;
   readonly encryption: Encryption;
   readonly leases: TtlLeases;
@@ -68,6 +70,7 @@ export class PrefixStore implements ObjectStore {
   readonly #client: KeelClient;
   readonly #spec: StoreSpec;
   readonly #keyPrefix: KeyPrefix;
+  readonly #namespaceKeys: KeyPrefix;
   readonly #cache: WatchCache;
   readonly #encryption: Encryption;
   readonly #leases: TtlLeases;
@@ -80,6 +83,7 @@ export class PrefixStore implements ObjectStore {
     this.#client = parts.client;
     this.#spec = parts.spec;
     this.#keyPrefix = parts.keyPrefix;
+    this.#namespaceKeys = parts.namespaceKeys;
     this.#cache = parts.cache;
     this.#encryption = parts.encryption;
     this.#leases = parts.leases;
@@ -93,12 +97,7 @@ export class PrefixStore implements ObjectStore {
     return this.#cache.live ? this.#cache.size : null;
   }
 
-  async create(
-    namespace: string,
-    name: string,
-    object: KubeObject,
-    options: { dryRun?: boolean } = {},
-  ): Promise<KubeObject> {
+  async create(namespace: string, name: string, object: KubeObject, options: CreateOptions = {}): Promise<KubeObject> {
     const key = this.#keyPrefix.key(namespace, name);
     if (options.dryRun) {
       const { kv } = await asApiError(this.#reader.row(key));
@@ -108,9 +107,24 @@ export class PrefixStore implements ObjectStore {
     await yieldIfBusy();
     const value = encodeStored(object);
     await yieldIfBusy();
-    let written: Written;
+    const { guard } = options;
+    let version = guard?.resourceVersion;
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      const conditions = [unchanged(key, 0)];
+      if (version !== undefined) conditions.push(unchanged(this.#namespaceKeys.key('', namespace), Number(version)));
+      const written = await this.#insert(key, name, conditions, value, object);
+      if ('object' in written) return written.object;
+      if (written.row !== null || guard === undefined) throw alreadyExists(this.#spec, name);
+      // The name is free, so it is the namespace that has changed.
+      version = await guard.recheck();
+    }
+    throw conflict(this.#spec, name, `the namespace ${namespace} keeps changing; please try again`);
+  }
+
+  /** Writes a new object. If the response is lost, the stored uid tells whether the write has happened. */
+  async #insert(key: string, name: string, conditions: Compare[], value: Buffer, object: KubeObject): Promise<Written> {
     try {
-      written = await this.#write(key, 0, value, object);
+      return await this.#write(key, conditions, value, object);
     } catch (err) {
       const found = await this.#readBack(err, key);
       const theirs = found === null ? null : this.#reader.decode(found).object;
@@ -118,10 +132,8 @@ export class PrefixStore implements ObjectStore {
       if (theirs.metadata.uid === undefined || theirs.metadata.uid !== object.metadata.uid) {
         throw alreadyExists(this.#spec, name);
       }
-      return theirs;
+      return { object: theirs };
     }
-    if ('row' in written) throw alreadyExists(this.#spec, name);
-    return written.object;
   }
 
   async get(namespace: string, name: string, resourceVersion?: string): Promise<KubeObject> {
@@ -295,7 +307,7 @@ export class PrefixStore implements ObjectStore {
     await yieldIfBusy();
     const value = encodeStored(next);
     await yieldIfBusy();
-    const written = await this.#orUncertain(this.#write(key, current.revision, value, next));
+    const written = await this.#orUncertain(this.#write(key, [unchanged(key, current.revision)], value, next));
     return 'row' in written ? { current: this.#currentOf(written.row) } : written;
   }
 
@@ -317,7 +329,7 @@ export class PrefixStore implements ObjectStore {
     if (object === null) throw notFound(this.#spec, name);
     if (options.dryRun) return { object };
     const removal = this.#client.txn({
-      compare: [Compare.modRevision(key, '=', revision)],
+      compare: [unchanged(key, revision)],
       success: [Op.delete(key)],
       failure: [Op.get(key)],
     });
@@ -327,28 +339,25 @@ export class PrefixStore implements ObjectStore {
     return { object: withResourceVersion(object, result.header.revision) };
   }
 
-  /**
-   * Puts the value, which encodes `object`, if the key's mod revision is still `seen` (0: no such key). Otherwise the
-   * result has the current row.
-   */
-  async #write(key: string, seen: number, value: Buffer, object: KubeObject): Promise<Written> {
+  /** Puts the value, which encodes `object`, if all conditions hold. Otherwise the result has the current row. */
+  async #write(key: string, conditions: Compare[], value: Buffer, object: KubeObject): Promise<Written> {
     const ttl = this.#spec.ttlSeconds;
-    if (ttl === undefined) return this.#put(key, seen, value, object, 0n);
+    if (ttl === undefined) return this.#put(key, conditions, value, object, 0n);
     try {
-      return await this.#put(key, seen, value, object, await this.#leases.lease(ttl));
+      return await this.#put(key, conditions, value, object, await this.#leases.lease(ttl));
     } catch (err) {
       if (!(err instanceof KeelError && err.code === 'ERR_LEASE_NOT_FOUND')) throw err;
       this.#leases.forget(ttl);
-      return this.#put(key, seen, value, object, await this.#leases.lease(ttl));
+      return this.#put(key, conditions, value, object, await this.#leases.lease(ttl));
     }
   }
 
-  async #put(key: string, seen: number, value: Buffer, object: KubeObject, lease: LeaseId): Promise<Written> {
+  async #put(key: string, conditions: Compare[], value: Buffer, object: KubeObject, lease: LeaseId): Promise<Written> {
     const write = this.#cache.writing(key, value, object);
     let isDone = false;
     try {
       const result = await this.#client.txn({
-        compare: [Compare.modRevision(key, '=', seen)],
+        compare: conditions,
         success: [Op.put(key, this.#encryption.encrypt(value, key), { lease })],
         failure: [Op.get(key)],
       });
@@ -387,6 +396,11 @@ export class PrefixStore implements ObjectStore {
       throw uncertain(err);
     }
   }
+}
+
+/** @param revision the key's mod revision, or 0 for a key that does not exist */
+function unchanged(key: string, revision: number): Compare {
+  return Compare.modRevision(key, '=', revision);
 }
 
 function rowOf(result: TxnResult): KeyValue | null {

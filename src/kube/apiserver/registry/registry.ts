@@ -135,6 +135,7 @@ class PrefixRegistry implements Registry {
       client: this.#client,
       spec,
       keyPrefix,
+      namespaceKeys: new KeyPrefix(this.#prefix, 'namespaces', false),
       cache,
       encryption,
       leases: this.#leases,

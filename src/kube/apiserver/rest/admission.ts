@@ -3,6 +3,7 @@
 import type { KubeObject } from '../../api/object.js';
 import type { UserInfo } from '../../api/request.js';
 import type { Kind, Undo } from '../kinds/kind.js';
+import type { NamespaceGuard } from '../registry/index.js';
 
 export type AdmissionOperation = 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';
 
@@ -30,6 +31,8 @@ export interface AdmissionRequest {
    * refused, retried after a conflict, or an error of the store.
    */
   onFailure?(undo: Undo): void;
+  /** Makes the write conditional on the namespace. Only a create of a stored object has this. */
+  readonly guardNamespace?: ((guard: NamespaceGuard) => void) | undefined;
 }
 
 /** Admission plug-in. Either method may be missing. A refusal is a thrown ApiError. */

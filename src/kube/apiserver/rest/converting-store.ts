@@ -3,7 +3,7 @@
 import { ApiError } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
 import type { Convert } from '../kinds/kind.js';
-import type { ListOptions, ObjectStore, StoreEvent, StoreWatch } from '../registry/index.js';
+import type { CreateOptions, ListOptions, ObjectStore, StoreEvent, StoreWatch } from '../registry/index.js';
 import { ChangeEvent, EncodedObject, ObjectList, withResourceVersion } from '../registry/index.js';
 import type { Updated, UpdateOptions, WatchOptions, WatchSink } from '../registry/object-store.js';
 
@@ -24,12 +24,7 @@ export class ConvertingStore implements ObjectStore {
     this.#stored = stored;
   }
 
-  async create(
-    namespace: string,
-    name: string,
-    object: KubeObject,
-    options?: { dryRun?: boolean },
-  ): Promise<KubeObject> {
+  async create(namespace: string, name: string, object: KubeObject, options?: CreateOptions): Promise<KubeObject> {
     return this.#show(await this.#store.create(namespace, name, await this.#toStored(object), options));
   }
 

@@ -9,6 +9,7 @@ import { timeText } from '../../api/time-text.js';
 import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import type {
   ListOptions,
+  NamespaceGuard,
   ObjectFilter,
   ObjectStore,
   StoreWatch,
@@ -267,7 +268,12 @@ export class GenericResource implements Resource {
 
   async #insert(write: WriteCase, object: KubeObject, drawn: boolean, hadVersion: boolean): Promise<KubeObject> {
     const { context, namespace } = write;
-    await runCreate(this.#tools, write, object);
+    let guard: NamespaceGuard | undefined;
+    // Mutating admission may run twice. The namespace that it saw first is the one that the client meant.
+    const guardNamespace = (seen: NamespaceGuard): void => {
+      guard ??= seen;
+    };
+    await runCreate(this.#tools, { ...write, guardNamespace }, object);
     // After admission and validation, whose refusals come first in a cluster too.
     if (hadVersion && !context.dryRun) {
       throw new ApiError(500, '', 'resourceVersion should not be set on objects to be created');
@@ -275,7 +281,7 @@ export class GenericResource implements Resource {
     for (let tries = 1; ; tries++) {
       try {
         const stored = this.#view.stored(object);
-        return await this.#store.create(namespace, object.metadata.name!, stored, { dryRun: context.dryRun });
+        return await this.#store.create(namespace, object.metadata.name!, stored, { dryRun: context.dryRun, guard });
       } catch (err) {
         if (!(err instanceof ApiError && err.reason === 'AlreadyExists')) throw err;
         if (!drawn || tries >= NAMES_MAX) throw await this.#withCause(err, namespace, object.metadata.name!);

@@ -40,6 +40,7 @@ export interface WriteCase {
   readonly name: string;
   readonly subresource: string;
   readonly undos: UndoList;
+  readonly guardNamespace?: AdmissionRequest['guardNamespace'];
   /** Result of an apply; if absent, the write is tracked. */
   readonly managedFields?: readonly ManagedFieldsEntry[] | undefined;
 }
@@ -84,6 +85,7 @@ export function admissionRequest(
     oldObject: shown(oldObject),
     warn: (text) => context.warn(text),
     onFailure: undos.add,
+    guardNamespace: write.guardNamespace,
   };
 }
 
