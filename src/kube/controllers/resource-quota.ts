@@ -14,6 +14,7 @@ import type { ControllerContext, Informer, StartController } from '../kit/index.
 import { keyOf, on, orNull, RESOURCE_QUOTAS, runController, splitKey } from '../kit/index.js';
 
 const NAME = 'resourcequota-controller';
+/** As in Kubernetes, only this count frees what a pod on a lost node has used. */
 const RESYNC_MS = 5 * 60_000;
 /** Delay of a count after an object was deleted or shrank, so that several share one. */
 const GATHER_MS = 50;
@@ -40,7 +41,11 @@ export const startResourceQuotas: StartController = (context) => {
     name: NAME,
     queue,
     // Most changes are charges by admission.
-    sources: [on(quotas, (quota, { old }) => (old !== undefined && isCounted(quota) ? [] : [keyOf(quota)]))],
+    sources: [
+      on(quotas, (quota, { old }) =>
+        isDeepStrictEqual(old?.spec, quota.spec) && isCounted(quota) ? [] : [keyOf(quota)],
+      ),
+    ],
     async sync(key) {
       const { namespace, name } = splitKey(key);
       const quota = quotas.get(namespace, name);
@@ -48,7 +53,7 @@ export const startResourceQuotas: StartController = (context) => {
       settling.delete(key);
       if (quota === undefined) return undefined;
       const objects = await counted.list(namespace, countedKinds(quota));
-      const status = recount(quota, objects);
+      const status = recount(quota, objects, context.clock.now());
       if (isDeepStrictEqual(status, quota.status)) return RESYNC_MS;
       const { resourceVersion = '' } = quota.metadata;
       if (isLess(status, quota) && settled !== resourceVersion) {
@@ -115,9 +120,9 @@ class CountedObjects {
     this.#unfollow.push(
       informer.onChange({
         add: (object) => tell(object, CREATED_MS),
-        update(old, object) {
+        update: (old, object) => {
           const counts = (one: KubeObject) => [
-            usageOf(gvr, one),
+            usageOf(gvr, one, this.#context.clock.now()),
             attributesClassesOf(one),
             one.spec?.activeDeadlineSeconds,
           ];

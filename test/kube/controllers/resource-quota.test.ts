@@ -58,3 +58,15 @@ test('an object written after its quota charge was refunded is counted again', a
   expect([world.writes, used()]).toEqual([[WRITE, WRITE], '2']);
   await controller.stop();
 });
+
+test('a limit that is removed from a quota leaves its status at once', async () => {
+  const controller = startResourceQuotas(context);
+  await world.clock.pass(500);
+  const status = { hard: { pods: '2', cpu: '1' }, used: { pods: '1', cpu: '0' } };
+  const quota = { ...world.there(RESOURCE_QUOTAS, 'default/q')!, status };
+  await world.apply(RESOURCE_QUOTAS, { ...quota, spec: { hard: status.hard } });
+  await world.clock.pass(5000);
+  await world.apply(RESOURCE_QUOTAS, quota);
+  expect(world.there(RESOURCE_QUOTAS, 'default/q')?.status).toEqual({ hard: { pods: '2' }, used: { pods: '1' } });
+  await controller.stop();
+});

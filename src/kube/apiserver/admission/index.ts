@@ -122,7 +122,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     ...guards,
     new ValidatingPolicies(tools, kinds, options.notesPolicyTypes),
     validatingWebhooks(reviewer, tools, kinds),
-    new ResourceQuotaPlugin({ kinds, resources, cached, live }),
+    new ResourceQuotaPlugin({ kinds, resources, cached, live, now }),
   ].filter(enabled);
   chain.use([...mutating, ...last]);
   return () => reviewer.stop();

@@ -35,6 +35,8 @@ export function limitRanger(cached: ObjectReader, live: ObjectReader, now: () =>
     async validate(request) {
       const { kind, object, operation, namespace, subresource, name } = request;
       if (object === null || kind.group !== '' || !['', 'resize'].includes(subresource)) return;
+      // A claim may be older than the range, and its finalizers must still be removable.
+      if (request.oldObject?.metadata.deletionTimestamp !== undefined) return;
       const check = kind.plural === 'pods' ? checkPod : kind.plural === 'persistentvolumeclaims' ? checkClaim : null;
       const mayChange = check === checkClaim || subresource === 'resize';
       if (check === null || !(operation === 'CREATE' || (operation === 'UPDATE' && mayChange))) return;

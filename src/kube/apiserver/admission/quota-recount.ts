@@ -21,13 +21,14 @@ export function countedKinds(quota: KubeObject): ResourceName[] {
 export function recount(
   quota: KubeObject,
   objects: Iterable<readonly [kind: ResourceName, objects: readonly KubeObject[]]>,
+  now: number,
 ): QuotaStatus {
   const hard = amountsOf(quota.spec?.hard);
   let used: Amounts = new Map([...hard.keys()].map((name) => [name, whole(0)]));
   for (const [kind, all] of objects) {
     for (const object of all) {
       if (!inScope(quota, kind, object)) continue;
-      const usage = only(usageOf(kind, object), (name) => hard.has(name));
+      const usage = only(usageOf(kind, object, now), (name) => hard.has(name));
       used = add(used, usage);
     }
   }
@@ -38,6 +39,7 @@ export function recount(
 export function isCounted({ spec, status }: KubeObject): boolean {
   const hard = amountsOf(spec?.hard);
   const known = amountsOf(status?.hard);
+  if (known.size !== hard.size) return false;
   return [...hard].every(
     ([name, amount]) => known.get(name)?.nanos === amount.nanos && status?.used?.[name] !== undefined,
   );

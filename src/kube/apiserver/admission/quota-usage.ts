@@ -7,6 +7,7 @@ import type {
   ScopedResourceSelectorRequirement,
   WeightedPodAffinityTerm,
 } from '../../api/api-types.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { KubeObject } from '../../api/object.js';
 import { qualifiedResource } from '../../api/object.js';
 import { podLimits, podRequests } from '../../api/pod-resources.js';
@@ -34,15 +35,18 @@ const DEVICE_CLAIMS: ResourceName = { group: 'resource.k8s.io', plural: 'resourc
 /** Most devices that one claim can get. */
 const DEVICES_MAX = 32;
 
-/** Returns the usage of one object. A pod that has ended counts only for `count/pods`. */
-export function usageOf(kind: ResourceName, object: KubeObject): Amounts {
+/**
+ * Returns the usage of one object. A pod that has ended counts only for `count/pods`.
+ * @param now ms since the epoch
+ */
+export function usageOf(kind: ResourceName, object: KubeObject, now: number): Amounts {
   const usage = new Map<string, Quantity>([[`count/${qualifiedResource(kind.group, kind.plural)}`, ONE]]);
   if (kind.group === DEVICE_CLAIMS.group && kind.plural === DEVICE_CLAIMS.plural) {
     return add(usage, devicesOf(object.spec));
   }
   if (kind.group !== '') return usage;
   if (PLAIN_COUNTS.includes(kind.plural)) usage.set(kind.plural, ONE);
-  if (kind.plural === 'pods') addPod(usage, object);
+  if (kind.plural === 'pods' && !hasEnded(object, now)) addPod(usage, object);
   if (kind.plural === 'services') addService(usage, object);
   if (kind.plural === 'persistentvolumeclaims') addClaim(usage, object);
   return usage;
@@ -63,17 +67,20 @@ export function kindCountedBy(resource: string): ResourceName {
 }
 
 function addPod(usage: Map<string, Quantity>, pod: KubeObject): void {
-  if (isTerminal(pod)) return;
   usage.set('pods', ONE);
   for (const [name, amount] of podRequests(pod)) {
-    if (COMPUTE.includes(name)) usage.set(name, amount);
+    if (COMPUTE.includes(name) || name.startsWith('hugepages-')) usage.set(name, amount);
     usage.set(`requests.${name}`, amount);
   }
   for (const [name, amount] of podLimits(pod)) usage.set(`limits.${name}`, amount);
 }
 
-function isTerminal({ status }: KubeObject): boolean {
-  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
+/** Nobody confirms the end of a pod on a lost node, so a pod also counts as ended a grace period after it was due to. */
+function hasEnded({ metadata, status }: KubeObject, now: number): boolean {
+  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return true;
+  const { deletionTimestamp, deletionGracePeriodSeconds: grace } = metadata;
+  if (deletionTimestamp === undefined || grace === undefined) return false;
+  return now > Date.parse(deletionTimestamp) + secondsToMs(grace);
 }
 
 function addService(usage: Map<string, Quantity>, { spec }: KubeObject): void {

@@ -24,6 +24,8 @@ export interface ResourceQuotaOptions {
   readonly resources: Resources;
   readonly cached: ObjectReader;
   readonly live: ObjectReader;
+  /** Returns the time in ms since the epoch. */
+  readonly now: () => number;
 }
 
 export class ResourceQuotaPlugin implements AdmissionPlugin {
@@ -45,8 +47,9 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
     if ((operation !== 'CREATE' && operation !== 'UPDATE') || kind.plural === 'events') return;
     const quotas = await this.#options.cached.list(QUOTAS.group, QUOTAS.plural, namespace);
     if (quotas.length === 0) return;
-    const usage = usageOf(kind, object);
-    const more = oldObject === null ? usage : subtractToZero(usage, usageOf(kind, oldObject));
+    const now = this.#options.now();
+    const usage = usageOf(kind, object, now);
+    const more = oldObject === null ? usage : subtractToZero(usage, usageOf(kind, oldObject, now));
     const charges = new Map<KubeObject, Amounts>();
     for (const quota of quotas.filter((one) => limits(one, usage) && inScope(one, kind, object))) {
       // An object that enters the quota's scope is charged whole.
@@ -134,12 +137,12 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
   }
 
   async #recounted(quota: KubeObject) {
-    const { live } = this.#options;
+    const { live, now } = this.#options;
     const { namespace = '' } = quota.metadata;
     const lists = countedKinds(quota).map(
       async (kind) => [kind, await live.list(kind.group, kind.plural, namespace)] as const,
     );
-    return recount(quota, await Promise.all(lists));
+    return recount(quota, await Promise.all(lists), now());
   }
 
   #newest(cached: KubeObject): KubeObject {

@@ -199,3 +199,14 @@ describe("a pod's total requests and limits", () => {
     expect(listOf(podLimits(object))).toEqual({ cpu: '1250m' });
   });
 });
+
+it('a claim that is older than its LimitRange can lose its finalizer once it is deleted', async () => {
+  range({ type: 'PersistentVolumeClaim', max: { storage: '10Gi' } });
+  const update = (metadata: object) => {
+    const spec = { resources: { requests: { storage: '50Gi' } } };
+    const object = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'c', ...metadata }, spec };
+    return ranger.validate({ ...create(object), operation: 'UPDATE', oldObject: object });
+  };
+  expect((await refused(update({}))).code).toBe(403);
+  await update({ deletionTimestamp: '2026-01-01T00:00:00Z' });
+});

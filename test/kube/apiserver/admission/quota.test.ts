@@ -10,7 +10,13 @@ let cluster: FakeCluster;
 let plugin: ResourceQuotaPlugin;
 beforeEach(() => {
   cluster = new FakeCluster();
-  plugin = new ResourceQuotaPlugin({ kinds: cluster, resources: cluster, cached: cluster, live: cluster });
+  plugin = new ResourceQuotaPlugin({
+    kinds: cluster,
+    resources: cluster,
+    cached: cluster,
+    live: cluster,
+    now: () => 0,
+  });
 });
 
 const kindOf = (object: KubeObject) => cluster.all().find((kind) => kind.kind === object.kind)!;
@@ -94,7 +100,7 @@ describe('quota usage', () => {
       { 'count/deployments.apps': '1' },
     ],
   ])('of %s', (_name, object, usage) => {
-    expect(listOf(usageOf(kindOf(object()), object()))).toEqual(usage);
+    expect(listOf(usageOf(kindOf(object()), object(), 0))).toEqual(usage);
   });
 
   it.each([
@@ -231,7 +237,13 @@ describe('ResourceQuota', () => {
     quota('q', { pods: '7' }, { used: { pods: '0' } });
     const stale = new FakeCluster();
     stale.seed(...cluster.resource('', 'resourcequotas').all());
-    const other = new ResourceQuotaPlugin({ kinds: cluster, resources: cluster, cached: stale, live: cluster });
+    const other = new ResourceQuotaPlugin({
+      kinds: cluster,
+      resources: cluster,
+      cached: stale,
+      live: cluster,
+      now: () => 0,
+    });
     const results = await Promise.allSettled(
       Array.from({ length: 30 }, (_, i) => (i % 2 === 0 ? plugin : other).validate(create(pod(`p${i}`)))),
     );
@@ -245,7 +257,7 @@ describe('quotas for devices and classes of volume attributes', () => {
     const wish = (deviceClassName: string, count?: number) => ({ deviceClassName, ...(count && { count }) });
     const requests = [{ exactly: wish('a', 2) }, { firstAvailable: [wish('a', 3), wish('a', 1), wish('b')] }];
     const claim = { apiVersion: '', kind: '', metadata: {}, spec: { devices: { requests } } };
-    expect(listOf(usageOf(kindCountedBy('a.deviceclass.resource.k8s.io/devices'), claim))).toEqual({
+    expect(listOf(usageOf(kindCountedBy('a.deviceclass.resource.k8s.io/devices'), claim, 0))).toEqual({
       'count/resourceclaims.resource.k8s.io': '1',
       'a.deviceclass.resource.k8s.io/devices': '5',
       'b.deviceclass.resource.k8s.io/devices': '32',
@@ -266,5 +278,21 @@ describe('quotas for devices and classes of volume attributes', () => {
     expect(usedOf('gold')).toEqual(none);
     await plugin.validate(create(claim('gold'), { operation: 'UPDATE', oldObject: claim('silver') }));
     expect(usedOf('gold')).toEqual({ persistentvolumeclaims: '1' });
+  });
+});
+
+describe('the usage of a pod', () => {
+  const PODS = kindCountedBy('pods');
+
+  it('includes huge pages under both of their names', () => {
+    const usage = listOf(usageOf(PODS, pod('p', asking({ 'hugepages-2Mi': '4Mi' })), 0));
+    expect(usage).toMatchObject({ 'hugepages-2Mi': '4Mi', 'requests.hugepages-2Mi': '4Mi' });
+  });
+
+  it('ends a grace period after its deletion time, although no kubelet has confirmed that', () => {
+    const lost = pod('p', asking({ cpu: '1' }), 'Running');
+    Object.assign(lost.metadata, { deletionTimestamp: '1970-01-01T00:01:00Z', deletionGracePeriodSeconds: 30 });
+    expect(listOf(usageOf(PODS, lost, 90_000))).toMatchObject({ pods: '1', cpu: '1' });
+    expect(listOf(usageOf(PODS, lost, 90_001))).toEqual({ 'count/pods': '1' });
   });
 });
