@@ -50,8 +50,9 @@ export function parseFields(text: string): CronFields {
   return { minutes, hours, dates, months, days, either };
 }
 
+/** Unlike in Vixie's cron, a star with a step above 1 restricts its field. */
 function isAny(field: string): boolean {
-  return field.split(',').some((part) => /^[*?]/.test(part));
+  return field.split(',').some((part) => /^[*?](\/0*1)?$/.test(part));
 }
 
 function valuesOf(field: string, of: Field): Set<number> {

@@ -1,9 +1,11 @@
 /** Creates Jobs on a schedule. Source: Kubernetes CronJobs. */
+import type { CronJob } from '../../api/api-types.js';
+import { parseSchedule } from '../../api/cron/schedule.js';
 import type { StartController } from '../../kit/index.js';
-import { CRON_JOBS, controllerOf, JOBS, on, runController } from '../../kit/index.js';
+import { CRON_JOBS, controllerOf, JOBS, keyOf, on, runController } from '../../kit/index.js';
 import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
-import { CronJobSync } from './sync.js';
+import { CronJobSync, nextRun } from './sync.js';
 
 const NAME = 'cronjob-controller';
 /** Delay after a scheduled time, so that it has surely been reached. */
@@ -15,15 +17,25 @@ export const startCronJobs: StartController = (context) => {
   const jobs = context.informers.of(JOBS);
   const written = new Written(crons);
   const events = context.recorder(NAME);
+  const queue = context.queue(NAME);
+  const waitFor = (time: number) => Math.max(0, time - clock.now()) + LATE_MS;
   return runController(context, {
     name: NAME,
+    queue,
     sources: [
       written,
-      on(crons),
-      on(jobs, (job) => {
-        const ref = controllerOf(job);
-        return ref?.kind === 'CronJob' ? [`${job.metadata.namespace}/${ref.name}`] : [];
+      on(crons, (cron, { old = cron }) => {
+        // A sync now would start a Job for a time of the new schedule that passed before the edit.
+        const next = isRescheduled(old, cron) ? firstRunOf(cron, clock.now()) : undefined;
+        if (next === undefined) return [keyOf(cron)];
+        queue.addAfter(keyOf(cron), waitFor(next));
+        return [];
       }),
+      on(jobs, (job, { old = job }) =>
+        [controllerOf(old), controllerOf(job)].flatMap((ref) =>
+          ref?.kind === 'CronJob' ? [`${job.metadata.namespace}/${ref.name}`] : [],
+        ),
+      ),
     ],
     workers: 5,
     async sync(key) {
@@ -32,7 +44,7 @@ export const startCronJobs: StartController = (context) => {
       const sync = new CronJobSync({ client, clock, events }, cron, jobs.byIndex('owner', cron.metadata.uid ?? ''));
       try {
         const next = await sync.run();
-        return next === undefined ? undefined : Math.max(0, next - clock.now()) + LATE_MS;
+        return next === undefined ? undefined : waitFor(next);
       } finally {
         const { status } = sync;
         if (!sameStatus(cron.status, status)) {
@@ -43,3 +55,18 @@ export const startCronJobs: StartController = (context) => {
     },
   });
 };
+
+function isRescheduled({ spec: old }: CronJob, { spec }: CronJob): boolean {
+  return old.schedule !== spec.schedule || old.timeZone !== spec.timeZone;
+}
+
+/** Returns the next time of an edited schedule, or undefined if a sync cannot start a Job. */
+function firstRunOf(cron: CronJob, now: number): number | undefined {
+  if (cron.spec.suspend === true) return undefined;
+  try {
+    return nextRun(cron, parseSchedule(cron.spec.schedule, cron.spec.timeZone ?? undefined), now);
+  } catch {
+    // The sync reports the invalid schedule.
+    return undefined;
+  }
+}

@@ -134,15 +134,14 @@ export class CronJobSync {
       if (spec.concurrencyPolicy === 'Replace') for (const ref of this.#active) await this.#remove(ref);
       if (!(await this.#start(due))) return undefined;
     }
-    return times.next(now);
+    return nextRun({ ...this.#cron, status: this.status }, times, now);
   }
 
   /** Returns the scheduled time for which a Job is to start now. */
   #due(times: Schedule, now: number): number | undefined {
-    const { metadata, spec } = this.#cron;
+    const { spec } = this.#cron;
     const deadlineMs = secondsToMs(spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
-    const last = Date.parse(this.status.lastScheduleTime ?? metadata.creationTimestamp ?? '');
-    const since = Math.max(last, now - deadlineMs);
+    const since = Math.max(lastRun(this.#cron), now - deadlineMs);
     const due = times.latest(since, now);
     if (due === undefined) return undefined;
     if (isMoreThan(times, since, now, MISSED_MAX)) {
@@ -213,6 +212,16 @@ export class CronJobSync {
   #recordEvent(reason: string, message: string, type: 'Normal' | 'Warning' = 'Normal'): void {
     this.#parts.events.event(this.#cron, type, reason, message);
   }
+}
+
+function lastRun({ metadata, status }: CronJob): number {
+  return Date.parse(status.lastScheduleTime ?? metadata.creationTimestamp ?? '');
+}
+
+/** Returns the first scheduled time after `now`. It counts from the last run, because `@every` has no fixed times. */
+export function nextRun(cron: CronJob, times: Schedule, now: number): number | undefined {
+  const last = lastRun(cron);
+  return times.next(times.latest(last, now) ?? last);
 }
 
 function isMoreThan(times: Schedule, since: number, until: number, max: number): boolean {
