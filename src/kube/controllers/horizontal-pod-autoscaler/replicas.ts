@@ -5,8 +5,9 @@
  */
 
 import { getOwn } from '../../../base/util/objects/own.js';
-import type { Pod } from '../../api/api-types.js';
+import type { HorizontalPodAutoscalerBehavior, Pod } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
+import { podRequests } from '../../api/pod-resources.js';
 import { parseQuantity, quantityMillis } from '../../api/quantity.js';
 import { isTerminating, podPhase } from '../pods.js';
 
@@ -14,6 +15,9 @@ import { isTerminating, podPhase } from '../pods.js';
 const CPU_INITIALIZATION_MS = 300_000;
 /** A pod that became unready this soon after its start has never been ready. */
 const FIRST_READINESS_MS = 30_000;
+
+/** The fraction by which a load may miss its target without scaling, unless the autoscaler has its own. */
+const TOLERANCE = '0.1';
 
 /** Metric value of one pod. */
 export interface Sample {
@@ -89,7 +93,16 @@ export function utilizationGauge(requests: ReadonlyMap<string, number>, target: 
  */
 export function requestsOf(pods: readonly Pod[], resource: string, container: string | undefined): Map<string, number> {
   const requests = new Map<string, number>();
-  for (const { metadata, spec } of pods) {
+  for (const pod of pods) {
+    const { metadata, spec } = pod;
+    if (container === undefined && Object.keys(spec?.resources?.requests ?? {}).length > 0) {
+      const request = podRequests(pod).get(resource);
+      if (request === undefined) {
+        throw new InsufficientMetricsError(`missing pod-level request for ${resource} in Pod ${metadata.name}`);
+      }
+      requests.set(metadata.name ?? '', Number(quantityMillis(request)));
+      continue;
+    }
     const sidecars = (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
     const all = [...(spec?.containers ?? []), ...sidecars];
     const counted = container === undefined ? all : all.filter((one) => one.name === container);
@@ -176,4 +189,10 @@ export function countReplicas({ pods, samples, isCpu, current, tolerance, now }:
   const turned = (ratio < 1 && cautious > 1) || (ratio > 1 && cautious < 1);
   const against = (cautious < 1 && replicas > current) || (cautious > 1 && replicas < current);
   return { ...told, replicas: turned || against || isWithin(cautious, tolerance) ? current : replicas };
+}
+
+/** Reads the tolerances, which are quantities: 0.2 is stored as `200m`. */
+export function toleranceOf(behavior: HorizontalPodAutoscalerBehavior | undefined): Tolerance {
+  const fraction = (text: string | undefined) => Number(parseQuantity(text ?? TOLERANCE).nanos) / 1e9;
+  return { up: fraction(behavior?.scaleUp?.tolerance), down: fraction(behavior?.scaleDown?.tolerance) };
 }

@@ -11,13 +11,11 @@ import type { History } from './pace.js';
 import { pace } from './pace.js';
 import type { Proposal, Target } from './proposal.js';
 import { MetricFailure, propose } from './proposal.js';
+import { toleranceOf } from './replicas.js';
 import type { Scale } from './scale.js';
 import { readScale } from './scale.js';
 
 type Status = HorizontalPodAutoscaler['status'];
-
-/** Default tolerance: the fraction by which a load may miss its target without scaling. */
-const TOLERANCE = 0.1;
 
 export interface SyncParts {
   readonly client: ApiClient;
@@ -163,14 +161,13 @@ class AutoscalerSync {
       const message = `pods by selector ${text} are controlled by multiple HPAs: [${claimants.join(' ')}]`;
       return refuse('AmbiguousSelector', message);
     }
-    const { scaleUp, scaleDown } = this.#object.spec.behavior ?? {};
     return {
       namespace: this.#object.metadata.namespace ?? '',
       pods,
       selector: text,
       current: scale.spec?.replicas ?? 0,
       running: scale.status?.replicas ?? 0,
-      tolerance: { up: Number(scaleUp?.tolerance ?? TOLERANCE), down: Number(scaleDown?.tolerance ?? TOLERANCE) },
+      tolerance: toleranceOf(this.#object.spec.behavior),
       now,
     };
   }
