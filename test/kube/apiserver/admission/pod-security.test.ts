@@ -150,11 +150,46 @@ describe('PodSecurity', () => {
     expect(asked.warnings).toEqual(['would violate PodSecurity "baseline:v1.30": host namespaces (hostPID=true)']);
   });
 
-  it('lets a pod that predates the policy terminate', async () => {
+  it.each<[Record<string, string>, string | undefined]>([
+    [{ enforce: 'baseline' }, 'baseline:latest'],
+    [{ enforce: 'baseline', 'enforce-version': 'v1.30' }, 'baseline:v1.30'],
+    [{ enforce: 'baseline', 'warn-version': 'v1.20' }, 'baseline:v1.20'],
+    [{ enforce: 'baseline', warn: 'privileged' }, undefined],
+  ])('with the labels %j, warns about a template by the policy %s', async (labels, policy) => {
+    cluster.seed(namespace(labels));
+    const template = pod('p', { hostPID: true });
+    const asked = request({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'd' }, spec: { template } });
+    await plugin().validate(asked);
+    expect(asked.warnings.map((text) => text.split('"')[1])).toEqual(policy ? [policy] : []);
+  });
+
+  const strictly = (more: object, own: object = {}) => ({
+    securityContext: { ...SAFE, ...more },
+    containers: [container('c', STRICT, own)],
+  });
+  it.each<[string, string, string, object]>([
+    ['v1.22', 'v1.23', 'runAsUser=0', strictly({ runAsUser: 0 })],
+    ['v1.18', 'v1.19', 'seccompProfile', strictly({ seccompProfile: undefined })],
+    ['v1.21', 'v1.22', 'unrestricted capabilities', strictly({}, { securityContext: { ...STRICT, capabilities: {} } })],
+    ['v1.32', 'v1.31', 'forbidden sysctls', strictly({ sysctls: [{ name: 'net.ipv4.tcp_rmem' }] })],
+    ['latest', 'v1.36', 'forbidden sysctls', strictly({ sysctls: [{ name: 'net.ipv4.tcp_notsent_lowat' }] })],
+    ['v1.33', 'latest', 'probe or lifecycle host', strictly({}, { livenessProbe: { tcpSocket: { host: 'h' } } })],
+    ['v1.33', 'v1.34', 'probe or lifecycle host', strictly({}, { lifecycle: { preStop: { httpGet: { host: 'h' } } } })],
+  ])('version %s admits a pod that %s rejects for %s', async (admits, rejects, rule, spec) => {
+    cluster.seed(namespace({ enforce: 'restricted', 'enforce-version': admits }));
+    await plugin().validate(request(pod('p', spec)));
+    cluster.seed(namespace({ enforce: 'restricted', 'enforce-version': rejects }));
+    expect((await refused(plugin().validate(request(pod('p', spec))))).message).toContain(`${rejects}": ${rule} (`);
+  });
+
+  it('lets a pod that predates the policy change, except for its images', async () => {
     cluster.seed(namespace({ enforce: 'restricted' }));
-    const old = pod('p');
+    const old = pod('p', { schedulingGates: [{ name: 'gate' }] });
+    await plugin().validate(request(pod('p'), old));
     await plugin().validate(request({ ...old, metadata: { ...old.metadata, labels: { a: 'b' } } }, old));
-    expect((await refused(plugin().validate(request(pod('p', { hostPID: true }), old)))).code).toBe(403);
+    expect(
+      (await refused(plugin().validate(request(pod('p', { containers: [{ name: 'c', image: 'new' }] }), old)))).code,
+    ).toBe(403);
   });
 
   it('refuses invalid labels, and lists the pods that violate a stricter level', async () => {

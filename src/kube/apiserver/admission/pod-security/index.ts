@@ -7,8 +7,9 @@ import { equalJson } from '../../../api/json-value.js';
 import type { KubeObject } from '../../../api/object.js';
 import type { ObjectReader } from '../../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../../rest/admission.js';
+import { allContainers } from './offenders.js';
 import type { Policy } from './policy.js';
-import { checkPolicyLabels, policyOf } from './policy.js';
+import { checkPolicyLabels, minorOf, policyOf } from './policy.js';
 import { LEVELS, violationsOf } from './standards.js';
 
 const TEMPLATES: readonly string[] = [
@@ -45,8 +46,8 @@ export function podSecurity(cached: ObjectReader) {
   }
 
   async function checkPod(request: AdmissionRequest, pod: Pod): Promise<void> {
-    // Pods whose spec does not change may violate a newer policy: they must still be able to end.
-    if (request.oldObject !== null && equalJson(pod.spec, request.oldObject.spec)) return;
+    // A pod may be older than the policy. Only an update that makes it run another image is checked.
+    if (request.oldObject !== null && equalJson(imagesOf(pod), imagesOf(request.oldObject as Pod))) return;
     const namespace = await namespaceOf(request);
     const enforced = policyOf(namespace, 'enforce');
     const text = violationText(enforced, pod);
@@ -70,6 +71,10 @@ export function podSecurity(cached: ObjectReader) {
   }
 }
 
+function imagesOf({ spec }: Pod): string[] {
+  return allContainers(spec).map(({ image = '' }) => image);
+}
+
 function templateOf(object: KubeObject): PodTemplateSpec | undefined {
   return object.template ?? object.spec?.template ?? object.spec?.jobTemplate?.spec?.template;
 }
@@ -80,7 +85,7 @@ function policyText({ level, version }: Policy): string {
 
 /** Returns `PodSecurity "restricted:latest": <violations>`, or undefined if there are none. */
 function violationText(policy: Policy, { metadata, spec }: PodTemplateSpec): string | undefined {
-  const violations = violationsOf(policy.level, spec, metadata?.annotations).map(
+  const violations = violationsOf(policy.level, spec, metadata?.annotations, minorOf(policy)).map(
     ({ title, detail }) => `${title} (${detail})`,
   );
   return violations.length === 0 ? undefined : `PodSecurity "${policyText(policy)}": ${violations.join(', ')}`;
@@ -95,7 +100,7 @@ function warnOf(request: AdmissionRequest, policy: Policy, pod: PodTemplateSpec)
 function linesAbout(pods: readonly KubeObject[], policy: Policy): string[] {
   const named = new Map<string, string[]>();
   for (const { metadata, spec } of pods) {
-    const faults = violationsOf(policy.level, spec, metadata.annotations).map(({ title }) => title);
+    const faults = violationsOf(policy.level, spec, metadata.annotations, minorOf(policy)).map(({ title }) => title);
     if (faults.length === 0) continue;
     const names = named.get(faults.join(', '));
     if (names === undefined) named.set(faults.join(', '), [metadata.name!]);

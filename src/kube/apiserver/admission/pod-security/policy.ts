@@ -12,17 +12,27 @@ export type Mode = (typeof MODES)[number];
 
 export interface Policy {
   readonly level: Level;
-  /** `latest` or `v1.24`. Appears in messages, but the latest rules always apply. */
+  /** `latest` or `v1.24`. It selects the rules of that release. */
   readonly version: string;
 }
 
 export function policyOf(namespace: KubeObject | null, mode: Mode): Policy {
   const labels = namespace?.metadata.labels ?? {};
   const level = labels[PREFIX + mode] as Level | undefined;
+  if (mode === 'warn' && level === undefined) {
+    // Whoever applies a workload then hears at once why it will get no pods.
+    const enforced = policyOf(namespace, 'enforce');
+    return { level: enforced.level, version: labels[`${PREFIX}warn-version`] ?? enforced.version };
+  }
   return {
     level: level !== undefined && LEVELS.includes(level) ? level : 'privileged',
     version: labels[`${PREFIX}${mode}-version`] ?? 'latest',
   };
+}
+
+/** Returns the minor version of the policy's rules, which is infinite for `latest`. */
+export function minorOf({ version }: Policy): number {
+  return Number(/^v1\.(\d+)$/.exec(version)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
 /** Reports invalid labels. Labels that the update does not change are accepted. */

@@ -19,9 +19,11 @@ type Annotations = Readonly<Record<string, string>>;
 interface Rule {
   readonly title: string;
   /** Returns the violation in a pod's spec, or undefined. */
-  readonly check: (spec: PodSpec, annotations: Annotations) => string | undefined;
-  /** True if `restricted` has a stricter rule instead. */
-  readonly baselineOnly?: true;
+  readonly check: (spec: PodSpec, minor: number, annotations: Annotations) => string | undefined;
+  /** Minor version of Kubernetes that added the rule. Default 0. */
+  readonly since?: number;
+  /** Title of the rule of `baseline` that this stricter one replaces. */
+  readonly replaces?: string;
 }
 
 const CAPABILITIES = new Set(
@@ -29,21 +31,31 @@ const CAPABILITIES = new Set(
     ' ',
   ),
 );
-const SELINUX_TYPES = ['container_t', 'container_init_t', 'container_kvm_t', 'container_engine_t'];
-const SYSCTLS = new Set([
-  'kernel.shm_rmid_forced',
-  ...'ip_local_port_range ip_local_reserved_ports ip_unprivileged_port_start ping_group_range'
-    .split(' ')
-    .map((name) => `net.ipv4.${name}`),
-  ...'fin_timeout keepalive_intvl keepalive_probes keepalive_time rmem syncookies wmem'
-    .split(' ')
-    .map((name) => `net.ipv4.tcp_${name}`),
+/** Allowed values, each with the minor version of Kubernetes that first allowed it. */
+type Allowed = ReadonlyMap<string, number>;
+const from = (minor: number, names: string, prefix = '') =>
+  names.split(' ').map((name) => [prefix + name, minor] as const);
+const allows = (allowed: Allowed, name: string, minor: number): boolean =>
+  allowed.has(name) && allowed.get(name)! <= minor;
+
+const SELINUX_TYPES: Allowed = new Map([
+  ...from(0, 'container_t container_init_t container_kvm_t'),
+  ...from(31, 'container_engine_t'),
+]);
+const SYSCTLS: Allowed = new Map([
+  ...from(0, 'kernel.shm_rmid_forced'),
+  ...from(0, 'ip_local_port_range ip_unprivileged_port_start ping_group_range tcp_syncookies', 'net.ipv4.'),
+  ...from(27, 'ip_local_reserved_ports', 'net.ipv4.'),
+  ...from(29, 'fin_timeout keepalive_intvl keepalive_probes keepalive_time', 'net.ipv4.tcp_'),
+  ...from(32, 'rmem wmem', 'net.ipv4.tcp_'),
+  ...from(37, 'notsent_lowat slow_start_after_idle', 'net.ipv4.tcp_'),
 ]);
 const VOLUMES = new Set(
   'configMap csi downwardAPI emptyDir ephemeral image persistentVolumeClaim projected secret'.split(' '),
 );
 
-const isWindows = (spec: PodSpec): boolean => spec.os?.name === 'windows';
+/** Since 1.25, pods for Windows are exempt from the rules that only Linux has. */
+const isWindows = (spec: PodSpec, minor: number): boolean => minor >= 25 && spec.os?.name === 'windows';
 
 /** Names the containers that offend, followed by `must`. */
 function containersThat(spec: PodSpec, offend: (container: PodContainer) => boolean, must: string): string | undefined {
@@ -72,8 +84,20 @@ function hostPorts(spec: PodSpec): string | undefined {
   return `${quotedWithNoun('container', names)} ${verb} hostPort${all.length === 1 ? '' : 's'} ${all.join(', ')}`;
 }
 
-function selinux(spec: PodSpec): string | undefined {
-  const isForeign = (type: unknown): boolean => !!type && !SELINUX_TYPES.includes(String(type));
+function handlerHosts(spec: PodSpec): string | undefined {
+  const hostsOf = ({ livenessProbe, readinessProbe, startupProbe, lifecycle }: PodContainer): string[] =>
+    [livenessProbe, readinessProbe, startupProbe, lifecycle?.postStart, lifecycle?.preStop].flatMap(
+      (handler) => handler?.httpGet?.host || handler?.tcpSocket?.host || [],
+    );
+  const users = allContainers(spec).filter((container) => hostsOf(container).length > 0);
+  if (users.length === 0) return undefined;
+  const names = users.map(({ name }) => name).sort();
+  const hosts = quotedWithNoun('probe or lifecycle host', [...new Set(users.flatMap(hostsOf))].sort());
+  return `${quotedWithNoun('container', names)} ${names.length === 1 ? 'uses' : 'use'} ${hosts}`;
+}
+
+function selinux(spec: PodSpec, minor: number): string | undefined {
+  const isForeign = (type: unknown): boolean => !!type && !allows(SELINUX_TYPES, String(type), minor);
   const { who, contexts } = offenders(spec, ({ seLinuxOptions: options }) => {
     return isForeign(options?.type) || !!options?.user || !!options?.role;
   });
@@ -93,7 +117,7 @@ const PROFILES = ['RuntimeDefault', 'Localhost'];
 /** Prefix of the annotations that preceded the field appArmorProfile; a container's name follows. */
 const APP_ARMOR = 'container.apparmor.security.beta.kubernetes.io/';
 
-function appArmor(spec: PodSpec, annotations: Annotations): string | undefined {
+function appArmor(spec: PodSpec, _minor: number, annotations: Annotations): string | undefined {
   const isForeign = (type: unknown): boolean => !!type && !PROFILES.includes(String(type));
   const { who, contexts } = offenders(spec, ({ appArmorProfile }) => isForeign(appArmorProfile?.type));
   const bad = Object.entries(annotations)
@@ -146,7 +170,6 @@ const BASELINE: readonly Rule[] = [
   },
   {
     title: 'non-default capabilities',
-    baselineOnly: true,
     check: (spec) => addedCapabilities(spec, CAPABILITIES),
   },
   {
@@ -156,8 +179,9 @@ const BASELINE: readonly Rule[] = [
       return shared.length === 0 ? undefined : shared.map((field) => `${field}=true`).join(', ');
     },
   },
-  { title: 'hostPath volumes', baselineOnly: true, check: hostPaths },
+  { title: 'hostPath volumes', check: hostPaths },
   { title: 'hostPort', check: hostPorts },
+  { title: 'probe or lifecycle host', since: 34, check: handlerHosts },
   {
     title: 'privileged',
     check: (spec) =>
@@ -177,12 +201,12 @@ const BASELINE: readonly Rule[] = [
       ),
   },
   { title: 'seLinuxOptions', check: selinux },
-  { title: 'seccompProfile', baselineOnly: true, check: seccomp },
+  { title: 'seccompProfile', check: seccomp },
   {
     title: 'forbidden sysctls',
-    check: (spec) => {
+    check: (spec, minor) => {
       const names = spec.securityContext?.sysctls?.map(({ name }) => name) ?? [];
-      return names.filter((name) => !SYSCTLS.has(name)).join(', ') || undefined;
+      return names.filter((name) => !allows(SYSCTLS, name, minor)).join(', ') || undefined;
     },
   },
   {
@@ -197,8 +221,9 @@ const BASELINE: readonly Rule[] = [
 const RESTRICTED: readonly Rule[] = [
   {
     title: 'allowPrivilegeEscalation != false',
-    check: (spec) =>
-      isWindows(spec)
+    since: 8,
+    check: (spec, minor) =>
+      isWindows(spec, minor)
         ? undefined
         : containersThat(
             spec,
@@ -208,8 +233,10 @@ const RESTRICTED: readonly Rule[] = [
   },
   {
     title: 'unrestricted capabilities',
-    check: (spec) => {
-      if (isWindows(spec)) return undefined;
+    since: 22,
+    replaces: 'non-default capabilities',
+    check: (spec, minor) => {
+      if (isWindows(spec, minor)) return undefined;
       const keeps = ({ securityContext }: PodContainer) => !securityContext?.capabilities?.drop?.includes('ALL');
       const faults = [
         containersThat(spec, keeps, 'must set securityContext.capabilities.drop=["ALL"]'),
@@ -218,7 +245,7 @@ const RESTRICTED: readonly Rule[] = [
       return faults.filter((fault) => fault !== undefined).join('; ') || undefined;
     },
   },
-  { title: 'restricted volume types', check: volumeTypes },
+  { title: 'restricted volume types', replaces: 'hostPath volumes', check: volumeTypes },
   {
     title: 'runAsNonRoot != true',
     check: (spec) => {
@@ -229,6 +256,7 @@ const RESTRICTED: readonly Rule[] = [
   },
   {
     title: 'runAsUser=0',
+    since: 23,
     check: (spec) => {
       const { who } = offenders(spec, ({ runAsUser }) => runAsUser === 0);
       return who === undefined ? undefined : `${who} must not set runAsUser=0`;
@@ -236,24 +264,32 @@ const RESTRICTED: readonly Rule[] = [
   },
   {
     title: 'seccompProfile',
-    check: (spec) => {
-      if (isWindows(spec)) return undefined;
+    since: 19,
+    replaces: 'seccompProfile',
+    check: (spec, minor) => {
+      if (isWindows(spec, minor)) return undefined;
       const must = 'must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"';
       return seccomp(spec) ?? unlessSet(spec, (context) => !!context.seccompProfile?.type, must);
     },
   },
 ];
 
-const RULES: Readonly<Record<Level, readonly Rule[]>> = {
-  privileged: [],
-  baseline: BASELINE,
-  restricted: [...BASELINE.filter(({ baselineOnly }) => baselineOnly !== true), ...RESTRICTED],
-};
-
-/** Checks the spec and annotations of a pod or a template. */
-export function violationsOf(level: Level, spec: PodSpec, annotations: Annotations = {}): Violation[] {
-  return RULES[level].flatMap(({ title, check }) => {
-    const detail = check(spec, annotations);
+/**
+ * Checks the spec and annotations of a pod or a template.
+ * @param minor version of Kubernetes whose rules apply, such as 30 for v1.30. Default: the latest
+ */
+export function violationsOf(
+  level: Level,
+  spec: PodSpec,
+  annotations: Annotations = {},
+  minor = Number.POSITIVE_INFINITY,
+): Violation[] {
+  if (level === 'privileged') return [];
+  const applies = ({ since = 0 }: Rule): boolean => since <= minor;
+  const stricter = level === 'restricted' ? RESTRICTED.filter(applies) : [];
+  const basic = BASELINE.filter((rule) => applies(rule) && !stricter.some(({ replaces }) => replaces === rule.title));
+  return [...basic, ...stricter].flatMap(({ title, check }) => {
+    const detail = check(spec, minor, annotations);
     return detail === undefined ? [] : [{ title, detail }];
   });
 }
