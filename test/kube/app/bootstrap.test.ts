@@ -69,3 +69,13 @@ test('two servers on one store come to rest, with the endpoints of the one that 
   for (const pass of [second, first, second]) await pass();
   expect(await readAll()).toEqual(restored);
 });
+
+test('the priority classes of the system cannot be deleted, neither by name nor with all others', async () => {
+  await serve('192.0.2.1');
+  const classes = api.of('PriorityClass');
+  await api.create({ apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', metadata: { name: 'mine' }, value: 7 });
+  await expect(classes.delete(CONTEXT, '', 'system-node-critical', {})).rejects.toMatchObject({ code: 403 });
+  await expect(classes.deleteCollection(CONTEXT, {}, { namespace: '' })).rejects.toMatchObject({ code: 403 });
+  const { items } = await classes.list({ namespace: '' });
+  expect(items.map(({ metadata }) => metadata.name)).toEqual(['system-cluster-critical', 'system-node-critical']);
+});

@@ -139,6 +139,8 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   readonly defaultPropagation?: Propagation;
   /** Warning header for a deletion that leaves the propagation to the default. */
   readonly deletionWarning?: string;
+  /** Returns why the object with this name may not be deleted, or undefined if it may. */
+  whyUndeletable?(name: string): string | undefined;
   /** Whether a deletion may add finalizers of the garbage collector. Default true. */
   readonly garbageCollected?: boolean;
   /** Finalizer that every deletion adds. A controller removes it after it has cleaned up. */

@@ -1,5 +1,5 @@
 import { given } from '../../../base/util/objects/given.js';
-import { ApiError } from '../../api/api-error.js';
+import { ApiError, forbidden } from '../../api/api-error.js';
 import { decodePatched } from '../../api/encoding/accept.js';
 import { copyJson } from '../../api/json-value.js';
 import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../../api/object.js';
@@ -175,6 +175,8 @@ export class GenericResource implements Resource {
     cause?: DeletionCause,
   ): Promise<DeleteResult> {
     checkDeleteOptions(options);
+    const why = this.kind.whyUndeletable?.(name);
+    if (why !== undefined) throw forbidden(this.kind, name, why);
     const { deletionWarning } = this.kind;
     const isLeftOpen = options.propagationPolicy === undefined && options.orphanDependents === undefined;
     if (deletionWarning !== undefined && isLeftOpen) context.warn(deletionWarning);

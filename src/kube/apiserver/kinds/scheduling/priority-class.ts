@@ -34,6 +34,8 @@ export const priorityClassKind = defineKind<PriorityClass>({
     if (object.value.value !== old.value) object.at('value').forbidden('may not be changed in an update.');
     object.at('preemptionPolicy').unchanged(old.preemptionPolicy);
   },
+  whyUndeletable: (name) =>
+    Object.hasOwn(SYSTEM_CLASSES, name) ? 'this is a system priority class and cannot be deleted' : undefined,
   columns: [
     NAME,
     integer('Value', 'Higher is more important.', ({ value }) => value),
