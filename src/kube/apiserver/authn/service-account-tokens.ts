@@ -48,7 +48,7 @@ export class ServiceAccountTokens {
     if ((payload.exp ?? 0) <= seconds || (payload.nbf ?? 0) > seconds + 60) throw unauthorized();
     const good = audiences.filter((audience) => [payload.aud ?? []].flat().includes(audience));
     if (good.length === 0) throw unauthorized();
-    return { user: await this.#userOf(payload), audiences: good };
+    return { user: await this.#userOf(payload, token), audiences: good };
   }
 
   async #verify(token: string): Promise<JWTPayload> {
@@ -62,7 +62,7 @@ export class ServiceAccountTokens {
     throw unauthorized();
   }
 
-  async #userOf(payload: JWTPayload) {
+  async #userOf(payload: JWTPayload, token: string) {
     const claim = payload['kubernetes.io'] as KubernetesClaim | undefined;
     if (claim?.serviceaccount === undefined) throw unauthorized();
     const { namespace, serviceaccount, pod, secret, node } = claim;
@@ -70,7 +70,7 @@ export class ServiceAccountTokens {
     if (payload.sub !== username) throw unauthorized();
     await this.#mustStand('serviceaccounts', namespace, serviceaccount);
     if (pod !== undefined) await this.#mustStand('pods', namespace, pod);
-    if (secret !== undefined) await this.#mustStand('secrets', namespace, secret);
+    if (secret !== undefined) await this.#mustStand('secrets', namespace, secret, (other) => holds(other, token));
     // The node of a pod's token is information only: the token ends with the pod.
     if (node !== undefined && pod === undefined) await this.#mustStand('nodes', '', node);
     const extra: Record<string, readonly string[]> = {};
@@ -83,9 +83,15 @@ export class ServiceAccountTokens {
     return { username, uid: serviceaccount.uid, groups: serviceAccountGroups(namespace), extra };
   }
 
-  async #mustStand(plural: string, namespace: string, { name, uid }: NamedUid): Promise<void> {
+  /** @param isRestored accepts an object with another uid */
+  async #mustStand(
+    plural: string,
+    namespace: string,
+    { name, uid }: NamedUid,
+    isRestored?: (other: KubeObject) => boolean,
+  ): Promise<void> {
     const object = await this.#readObject(plural, namespace, name, uid);
-    if (object === null || object.metadata.uid !== uid) throw unauthorized();
+    if (object === null || (object.metadata.uid !== uid && !isRestored?.(object))) throw unauthorized();
     const { deletionTimestamp } = object.metadata;
     if (deletionTimestamp !== undefined && Date.parse(deletionTimestamp) + DELETED_GRACE_MS < this.#now()) {
       throw unauthorized();
@@ -105,6 +111,12 @@ export class ServiceAccountTokens {
     this.#seen.set(key, { until: now + this.#objectTtlMs, object });
     return object;
   }
+}
+
+/** Whether this is a token Secret with that token. A Secret that was restored from a backup has a new uid. */
+function holds(secret: KubeObject, token: string): boolean {
+  const isTokenSecret = secret.type === 'kubernetes.io/service-account-token';
+  return isTokenSecret && secret.data?.token === Buffer.from(token).toString('base64');
 }
 
 /** Reads the issuer of a token without verifying it, to tell ours from others. */

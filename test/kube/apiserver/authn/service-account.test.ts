@@ -184,6 +184,18 @@ describe('a service-account token', () => {
     expect(await refused(login(token))).toMatchObject(unauthorized);
   });
 
+  it('is valid again if its token Secret is restored, but not with another Secret of that name', async () => {
+    const token = await tokenOf({ boundObjectRef: { kind: 'Secret', apiVersion: 'v1', name: 's' } });
+    const restore = (type: string, held: string) => {
+      const metadata = { namespace: 'shop', name: 's', uid: 'new' };
+      cluster.seed({ apiVersion: 'v1', kind: 'Secret', metadata, type, data: { token: btoa(held) } });
+      return login(token);
+    };
+    expect(await restore('kubernetes.io/service-account-token', token)).toBeTruthy();
+    expect(await refused(restore('kubernetes.io/service-account-token', 'other'))).toMatchObject(unauthorized);
+    expect(await refused(restore('Opaque', token))).toMatchObject(unauthorized);
+  });
+
   it("stays valid for a minute after its pod's deletion", async () => {
     const token = await tokenOf({ boundObjectRef: pod });
     const object = cluster.resource('', 'pods').find('shop', 'p')!;
