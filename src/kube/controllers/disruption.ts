@@ -3,20 +3,25 @@
 import { getOwn } from '../../base/util/objects/own.js';
 import type { LabelSelector, Pod, PodDisruptionBudget } from '../api/api-types.js';
 import { withCondition } from '../api/conditions.js';
-import type { OwnerReference } from '../api/object.js';
+import { equalJson } from '../api/json-value.js';
+import type { KubeObject, OwnerReference } from '../api/object.js';
 import { parseApiVersion } from '../api/object.js';
 import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import { discoverKind } from '../kit/discovery.js';
-import type { ApiClient, ControllerContext, EventRecorder, StartController } from '../kit/index.js';
+import type { ApiClient, ControllerContext, EventRecorder, Gvr, StartController } from '../kit/index.js';
 import {
   controllerOf,
+  DEPLOYMENTS,
   DISRUPTION_BUDGETS,
   keyOf,
   lookUp,
   on,
   orNull,
   PODS,
+  REPLICA_SETS,
+  REPLICATION_CONTROLLERS,
   runController,
+  STATEFUL_SETS,
   soonest,
 } from '../kit/index.js';
 import { scaledValue } from './int-or-percent.js';
@@ -25,11 +30,11 @@ import { sameStatus } from './semantic-equality.js';
 
 /** A granted eviction expires after this time if the pod was not deleted. */
 const DISRUPTED_MS = 120_000;
-const PLURALS: Readonly<Record<string, string>> = {
-  Deployment: 'deployments',
-  ReplicaSet: 'replicasets',
-  ReplicationController: 'replicationcontrollers',
-  StatefulSet: 'statefulsets',
+const WORKLOADS: Readonly<Record<string, Gvr>> = {
+  Deployment: DEPLOYMENTS,
+  ReplicaSet: REPLICA_SETS,
+  ReplicationController: REPLICATION_CONTROLLERS,
+  StatefulSet: STATEFUL_SETS,
 };
 
 export interface Numbers {
@@ -77,11 +82,20 @@ export const startDisruption: StartController = (context) => {
           .filter((budget) => covers(budget, pod) || covers(budget, old))
           .map(keyOf),
       ),
+      // The expected pods may change without any pod, for example if a quota rejects the new ones.
+      ...Object.values(WORKLOADS).map((gvr) =>
+        on(context.informers.of(gvr), (workload, { old }) => {
+          const facts = (one: KubeObject) => [one.spec?.replicas, controllerOf(one)?.uid];
+          return old && equalJson(facts(old), facts(workload))
+            ? []
+            : budgets.list(workload.metadata.namespace).map(keyOf);
+        }),
+      ),
     ],
     workers: 2,
     async sync(key) {
       const budget = lookUp(budgets, key);
-      if (budget === undefined || isTerminating(budget)) return undefined;
+      if (budget === undefined) return undefined;
       const now = context.clock.now();
       const mine = pods.list(budget.metadata.namespace).filter((pod) => covers(budget, pod));
       if (mine.length === 0) events.event(budget, 'Normal', 'NoPods', 'No matching pods found');
@@ -165,7 +179,8 @@ async function expectedPods(
 ): Promise<{ count: number; unmanaged: boolean }> {
   const { minAvailable, maxUnavailable } = budget.spec;
   const usesShare = (maxUnavailable !== undefined && maxUnavailable !== null) || typeof minAvailable === 'string';
-  if (!usesShare) return { count: pods.length, unmanaged: false };
+  // A budget without either number expects no pods, and so allows no eviction.
+  if (!usesShare) return { count: typeof minAvailable === 'number' ? pods.length : 0, unmanaged: false };
   const scales = new Map<string, number>();
   let unmanaged = false;
   for (const pod of pods) {
@@ -181,12 +196,12 @@ async function expectedPods(
 
 /**
  * Reads the replicas of a pod's controller. For a ReplicaSet these are its Deployment's, which has two sets during a
- * rollout. Kinds not in PLURALS are read through their scale subresource.
+ * rollout. Kinds not in WORKLOADS are read through their scale subresource.
  */
 async function scaleOf(client: ApiClient, pod: Pod, ref: OwnerReference): Promise<{ uid: string; replicas: number }> {
   const namespace = pod.metadata.namespace ?? '';
   const { group, version } = parseApiVersion(ref.apiVersion);
-  const plural = getOwn(PLURALS, ref.kind);
+  const plural = getOwn(WORKLOADS, ref.kind)?.plural;
   const found =
     plural === undefined ? await discoverKind(client, group, ref.kind) : { gvr: { group, version, plural } };
   if (found === undefined)

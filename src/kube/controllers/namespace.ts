@@ -16,13 +16,18 @@ const FINALIZER = 'kubernetes';
 /** Interval in ms between checks while pods end gracefully or objects wait for their finalizers. */
 const LOOK_AGAIN_MS = 500;
 const LOOK_AGAIN_MAX_MS = 15_000;
+/** Longest backoff after a failed attempt, in ms. */
+const RETRY_MAX_MS = 60_000;
+const NAME = 'namespace-controller';
 const WORKERS = 5;
 
 export const startNamespaces: StartController = (context) => {
   const namespaces = context.informers.of(NAMESPACES);
   const pods = context.informers.of(PODS);
+  const queue = context.queue(NAME);
   return runController(context, {
-    name: 'namespace-controller',
+    name: NAME,
+    queue,
     sources: [
       on(namespaces, (namespace) => (isTerminating(namespace) ? [keyOf(namespace)] : [])),
       on(pods, ({ metadata: { namespace = '' } }, { isDeleted }) => {
@@ -31,7 +36,12 @@ export const startNamespaces: StartController = (context) => {
       }),
     ],
     workers: WORKERS,
-    sync: (name) => finalize(context, name),
+    sync: (name) =>
+      finalize(context, name).catch((err) => {
+        // Of this time and the queue's own backoff, the earlier one counts.
+        queue.addAfter(name, RETRY_MAX_MS);
+        throw err;
+      }),
   });
 };
 

@@ -8,7 +8,6 @@ import {
   on,
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
-  reads,
   runController,
   STATEFUL_SETS,
   slowStart,
@@ -49,14 +48,20 @@ class StatefulSets {
   }
 
   run(): Controller {
-    const claims = this.#context.informers.of(PERSISTENT_VOLUME_CLAIMS);
+    // A claim is named `<template>-<set>-<ordinal>`, and may have no owner.
+    const claims = on(this.#context.informers.of(PERSISTENT_VOLUME_CLAIMS), ({ metadata: { namespace, name = '' } }) =>
+      this.#sets
+        .list(namespace)
+        .filter((set) => name.includes(`-${set.metadata.name}-`))
+        .map(keyOf),
+    );
     // A pod of another owner, such as an earlier set of this name, may have held a name that the set needs.
     const freedNames = on(this.#context.informers.of(PODS), (pod, { isDeleted }) =>
       isDeleted ? [keyOf(pod).replace(/-\d+$/, '')] : [],
     );
     return runController(this.#context, {
       name: NAME,
-      sources: [on(this.#sets), this.#children, freedNames, this.#history.revisions, reads(claims)],
+      sources: [on(this.#sets), this.#children, freedNames, this.#history.revisions, claims],
       workers: WORKERS,
       sync: (key) => this.#sync(key),
     });

@@ -9,7 +9,7 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
 } from '../../kit/index.js';
-import { isTerminating } from '../pods.js';
+import { isTerminating, podPhase } from '../pods.js';
 import { claimOwners, claimsOf, hasIdentity, ordinalOf, withIdentity } from './identity.js';
 
 /** Whether the claim is being deleted, or will be collected because it belongs to an earlier pod of this name. */
@@ -65,7 +65,8 @@ export class NumberedPods {
     await this.#ownClaims(set, pod, scaledDown);
     if (scaledDown) return;
     const ordinal = ordinalOf(set, pod);
-    if (!this.#hasClaims(set, ordinal)) await this.#createClaims(set, pod);
+    // A running pod still has its volume, and its claim may be about to be restored by hand.
+    if (podPhase(pod) === 'Pending' && !this.#hasClaims(set, ordinal)) await this.#createClaims(set, pod);
     if (hasIdentity(pod, ordinal)) return;
     await this.#pods.update(pod.metadata.namespace ?? '', withIdentity(set, pod, ordinal));
   }

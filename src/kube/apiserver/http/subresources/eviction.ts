@@ -16,7 +16,6 @@ import { deleteRequest, writeContext } from '../write-query.js';
 import { admitSubresource } from './admit.js';
 import type { SubresourceHandler } from './subresource.js';
 
-const ATTEMPTS = 5;
 /** Maximum of evicted pods in a budget that its controller has not yet seen deleted. */
 const DISRUPTED_MAX = 2000;
 const VIOLATES = "Cannot evict pod as it would violate the pod's disruption budget.";
@@ -79,56 +78,55 @@ async function charge(parts: ServerParts, pod: Pod, context: WriteContext): Prom
       'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
     );
   }
-  await chargeOne(parts, kind, namespace, mine[0]!.metadata.name!, pod, context);
+  const [budget] = mine as [PodDisruptionBudget];
+  const name = budget.metadata.name!;
+  if (isFree(budget, pod)) return;
+  if (context.dryRun) return chargeTo(structuredClone(budget), pod, parts.now());
+  // The store queues the writers of one key, so simultaneous evictions do not use up each other's attempts.
+  await parts.resources
+    .of(kind)
+    .modify(serverContext('kube-apiserver'), namespace, name, 'status', (current) =>
+      chargeTo(current, pod, parts.now()),
+    )
+    .catch((err) => {
+      const isConflict = err instanceof ApiError && err.reason === 'Conflict';
+      throw isConflict ? violation(`couldn't update PodDisruptionBudget "${name}" due to conflicts`, 10) : err;
+    });
 }
 
-async function chargeOne(
-  parts: ServerParts,
-  kind: Kind<PodDisruptionBudget>,
-  namespace: string,
-  name: string,
-  pod: Pod,
-  context: WriteContext,
-): Promise<void> {
-  const budgets = parts.resources.of(kind);
-  for (let attempt = 1; ; attempt++) {
-    const budget = structuredClone(await budgets.get(namespace, name));
-    const { status } = budget;
-    const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = status;
-    const always = budget.spec.unhealthyPodEvictionPolicy === 'AlwaysAllow';
-    if (!hasCondition(pod, 'Ready') && (always || (currentHealthy >= desiredHealthy && desiredHealthy > 0))) return;
-    if ((status.observedGeneration ?? 0) < (budget.metadata.generation ?? 0)) {
-      throw violation(`The disruption budget ${name} is still being processed by the server.`, 10);
-    }
-    if (disruptionsAllowed <= 0) {
-      throw violation(
-        `The disruption budget ${name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
-        0,
-      );
-    }
-    const evicted = status.disruptedPods ?? {};
-    if (Object.keys(evicted).length > DISRUPTED_MAX) {
-      throw new ApiError(
-        403,
-        'Forbidden',
-        `poddisruptionbudgets.policy "${name}" is forbidden: DisruptedPods map too big - too many evictions not confirmed by PDB controller`,
-      );
-    }
-    if (context.dryRun) return;
-    status.disruptionsAllowed = disruptionsAllowed - 1;
-    if (status.disruptionsAllowed === 0) {
-      const exhausted = { ...EXHAUSTED, observedGeneration: status.observedGeneration ?? 0 };
-      status.conditions = withCondition(status.conditions, exhausted, parts.now());
-    }
-    status.disruptedPods = { ...evicted, [pod.metadata.name!]: timeText(parts.now()) };
-    try {
-      await budgets.update(serverContext('kube-apiserver'), namespace, name, budget, 'status');
-      return;
-    } catch (err) {
-      if (!(err instanceof ApiError) || err.reason !== 'Conflict') throw err;
-      if (attempt >= ATTEMPTS) throw violation(`couldn't update PodDisruptionBudget "${name}" due to conflicts`, 10);
-    }
+/** Whether the pod is not ready, and the budget lets such pods go without a charge. */
+function isFree({ spec, status }: PodDisruptionBudget, pod: Pod): boolean {
+  if (hasCondition(pod, 'Ready')) return false;
+  const { currentHealthy = 0, desiredHealthy = 0 } = status;
+  return spec.unhealthyPodEvictionPolicy === 'AlwaysAllow' || (currentHealthy >= desiredHealthy && desiredHealthy > 0);
+}
+
+/** Changes the budget's status in place. @throws ApiError 429, 403 */
+function chargeTo({ metadata, status }: PodDisruptionBudget, pod: Pod, now: number): void {
+  const { name, generation = 0 } = metadata;
+  const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0, observedGeneration = 0 } = status;
+  if (observedGeneration < generation) {
+    throw violation(`The disruption budget ${name} is still being processed by the server.`, 10);
   }
+  if (disruptionsAllowed <= 0) {
+    throw violation(
+      `The disruption budget ${name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
+      0,
+    );
+  }
+  const evicted = status.disruptedPods ?? {};
+  if (Object.keys(evicted).length > DISRUPTED_MAX) {
+    throw new ApiError(
+      403,
+      'Forbidden',
+      `poddisruptionbudgets.policy "${name}" is forbidden: DisruptedPods map too big - too many evictions not confirmed by PDB controller`,
+    );
+  }
+  status.disruptionsAllowed = disruptionsAllowed - 1;
+  if (status.disruptionsAllowed === 0) {
+    status.conditions = withCondition(status.conditions, { ...EXHAUSTED, observedGeneration }, now);
+  }
+  status.disruptedPods = { ...evicted, [pod.metadata.name!]: timeText(now) };
 }
 
 function violation(message: string, retryAfterSeconds: number): ApiError {
