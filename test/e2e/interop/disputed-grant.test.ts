@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hashesAtRest } from '../../support/servers/cluster/contents.js';
@@ -6,6 +6,7 @@ import { ctl, ctlAt, ctlLine, tryCtl } from '../../support/servers/cluster/etcdc
 import { addMember, changeMembers, idOf, makeLeader } from '../../support/servers/cluster/membership.js';
 import { APP, ROOT } from '../../support/servers/cluster/users.js';
 import { Cluster } from '../../support/servers/cluster.js';
+import { until } from '../../support/time/until.js';
 import { needs } from '../../support/vitest/tiers.js';
 
 const NARROW = ['role', 'grant-permission', 'app', 'read', '/config', '--prefix'];
@@ -56,5 +57,28 @@ test(
     await ctlLine(cluster, 'role grant-permission app readwrite /config --prefix');
     await ctl(cluster, ...NARROW);
     expect(await hashesAtRest(cluster)).toHaveLength(1);
+  },
+);
+
+test(
+  'a Keel that has restarted still rejects a narrowing grant while the etcd is down',
+  needs('etcd-3.7'),
+  async () => {
+    await using cluster = await Cluster.start({ kinds: ['keel', 'keel', 'etcd-3.7'], etcd: 'etcd-3.7' });
+    const etcdId = await idOf(cluster, 'm3');
+    const keels = [cluster.member('m1'), cluster.member('m2')];
+    await ctlLine(cluster, 'role add app');
+    await ctlLine(cluster, 'role grant-permission app read /config');
+    await ctlLine(cluster, 'role grant-permission app readwrite /config --prefix');
+    for (const { dataDir } of keels) {
+      await until(() => existsSync(join(dataDir, 'member', 'etcd.members')), 'the Keel has met the etcd');
+    }
+    for (const name of ['m3', 'm2', 'm1']) await cluster.stop(name);
+    await cluster.restart('m1', 'm2');
+    for (const keel of keels)
+      expect((await tryCtl(cluster, NARROW, [keel])).err).toContain('revoke the permission first');
+
+    await changeMembers(cluster, ['remove', etcdId]);
+    await ctlAt(cluster, cluster.first, ...NARROW);
   },
 );

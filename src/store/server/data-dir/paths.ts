@@ -54,6 +54,7 @@ export const NOTES = [
   'log.damaged',
   'state.differs',
   'state.diverged',
+  'etcd.members',
   'backup.doubt',
   'wal.path',
   'wal.replacing',

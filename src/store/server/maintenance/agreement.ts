@@ -11,6 +11,7 @@ import type { ServerError } from '../errors.js';
 import type { Dispute, DisputedState } from '../state/disputed-entries.js';
 import { agrees, disputeOf } from '../state/disputed-entries.js';
 import type { Membership } from '../state/membership.js';
+import { EtcdMembers } from './etcd-members.js';
 
 export interface AgreementParts extends DisputedState {
   readonly env: Env;
@@ -54,6 +55,7 @@ export class Agreement {
   /** The kinds of disputed entries that the member of `keel try` has met. That member serves no client, so it keeps running. */
   readonly met = new Set<Dispute>();
   readonly #parts: AgreementParts;
+  readonly #etcdMembers: EtcdMembers;
   readonly #doubts = new Map<Dispute, DisputedEntry>();
   #judged: LearnerVerdict[] = [];
   #nextAsk = 0;
@@ -61,6 +63,7 @@ export class Agreement {
 
   constructor(parts: AgreementParts) {
     this.#parts = parts;
+    this.#etcdMembers = new EtcdMembers(parts);
   }
 
   /** Whether `refusalOf` may refuse a request of this kind now. Cheap. */
@@ -74,14 +77,8 @@ export class Agreement {
   /** Returns the error for a client's request that must stay out of the log, where an etcd would apply it. */
   refusalOf(request: InternalRequest): ServerError | null {
     const disputed = disputeOf(this.#parts, request, this.#hasEtcd);
-    if (disputed === null || (disputed.isApplied === true && !this.#knowsEtcd())) return null;
+    if (disputed === null || (disputed.isApplied === true && !this.#etcdMembers.exist)) return null;
     return disputed.refusal;
-  }
-
-  /** Whether a member is an etcd for certain. Until it has told its version, a Keel behind an HTTP proxy looks like an etcd. */
-  #knowsEtcd(): boolean {
-    const { hub, membership } = this.#parts;
-    return membership.all().some(({ id }) => hub.runsEtcd(id) && hub.versionOf(id) !== null);
   }
 
   /**
@@ -147,6 +144,7 @@ export class Agreement {
   tick(now: number): void {
     const { env, hub, membership } = this.#parts;
     this.#hasEtcd = membership.all().some(({ id }) => hub.runsEtcd(id));
+    this.#etcdMembers.tick();
     for (const doubt of this.#doubts.values()) {
       const err = this.#settle(doubt);
       if (err !== null) return env.fatal(err);
@@ -193,7 +191,7 @@ export class Agreement {
 
   #differs(reason: string, then: string): Error {
     const { env, config } = this.#parts;
-    const text = `${reason}. This member would serve other data: remove it (keelctl member remove), empty its data directory, and ${then}`;
+    const text = `${reason}. This member would serve other data: remove it (keelctl member remove), empty its data directory, and ${then}. If the cluster has no quorum without it, keep its data, and see "When a Keel stops beside an etcd" in docs/store/migrating.md`;
     noteDiffering(env.disk, config.dataDir, text);
     return new Error(text);
   }
