@@ -8,7 +8,7 @@ const CHOSEN =
 /** The same, where it counts that the member is there. */
 const MASKED = /^(deletionTimestamp|(batch\.kubernetes\.io\/)?controller-uid)$/;
 /** Names of the workloads in scenarios, and the hashes and random parts that their children add. */
-const GENERATED = /\b(web|db|agent|batch(?:-\d)?|kube-api-access)(-[b-z2-9]{5}\b|-[b-z2-9]{6,10}\b)+/g;
+const GENERATED = /\b(web|db|agent|batch(?:-\d|-\d{8})?|kube-api-access)(-[b-z2-9]{5}\b|-[b-z2-9]{6,10}\b)+/g;
 /** The reasons of the scheduler that count the nodes of other scenarios. */
 const OTHER_NODES =
   /\d+ node\(s\) (didn't match Pod's node affinity\/selector|had untolerated taint[^,.]*|were unschedulable)/;

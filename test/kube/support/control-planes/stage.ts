@@ -1,7 +1,7 @@
 /** The part of both clusters that one scenario has: a namespace, and the nodes, volumes and classes named after it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Loose } from '../../../../src/kube/api/object.js';
-import type { Server } from '../differential/servers.js';
+import type { Answer, Server } from '../differential/servers.js';
 import { comparable, differences } from './compare.js';
 
 export const PATHS = {
@@ -11,6 +11,8 @@ export const PATHS = {
   StorageClass: '/apis/storage.k8s.io/v1/storageclasses',
   PriorityClass: '/apis/scheduling.k8s.io/v1/priorityclasses',
   ServiceAccount: '/api/v1/namespaces/*/serviceaccounts',
+  Secret: '/api/v1/namespaces/*/secrets',
+  ResourceQuota: '/api/v1/namespaces/*/resourcequotas',
   Pod: '/api/v1/namespaces/*/pods',
   PersistentVolumeClaim: '/api/v1/namespaces/*/persistentvolumeclaims',
   Service: '/api/v1/namespaces/*/services',
@@ -22,6 +24,7 @@ export const PATHS = {
   DaemonSet: '/apis/apps/v1/namespaces/*/daemonsets',
   ControllerRevision: '/apis/apps/v1/namespaces/*/controllerrevisions',
   Job: '/apis/batch/v1/namespaces/*/jobs',
+  CronJob: '/apis/batch/v1/namespaces/*/cronjobs',
   PodDisruptionBudget: '/apis/policy/v1/namespaces/*/poddisruptionbudgets',
 } as const;
 
@@ -68,8 +71,39 @@ export class Stage {
     return this.#onBoth((plane) => this.#call(plane, 'PATCH', kind, `/${path}`, patch));
   }
 
+  /** A controller may have deleted the object first. */
   delete(kind: Kind, name: string, options: Loose = {}): Promise<void> {
-    return this.#onBoth((plane) => this.#call(plane, 'DELETE', kind, `/${name}`, options));
+    return this.#onBoth((plane) => this.#call(plane, 'DELETE', kind, `/${name}`, options, [404]));
+  }
+
+  /** Does what `kubectl replace` does, which drops the finalizers and annotations of controllers. */
+  replace(kind: Kind, object: Loose): Promise<void> {
+    const path = `/${object.metadata.name}`;
+    return this.#onBoth(async (plane) => {
+      const { resourceVersion } = (await this.#call(plane, 'GET', kind, path)).metadata;
+      await this.#call(plane, 'PUT', kind, path, { ...object, metadata: { ...object.metadata, resourceVersion } });
+    });
+  }
+
+  /** Deletes an object without a grace period, and removes the finalizers that still hold it. */
+  async forceDelete(kind: Kind, name: string): Promise<void> {
+    await this.delete(kind, name, { gracePeriodSeconds: 0 });
+    await this.#onBoth((plane) =>
+      this.#call(plane, 'PATCH', kind, `/${name}`, { metadata: { finalizers: null } }, [404]),
+    );
+  }
+
+  /** Sends a create that admission may reject. Both planes must decide alike. */
+  tryCreate(kind: Kind, object: Loose): Promise<void> {
+    return this.sameResponse((plane) => plane.call('POST', PATHS[kind].replace('*', this.name), object));
+  }
+
+  /** @throws Error if the planes respond with different status codes */
+  async sameResponse(send: (plane: Server) => Promise<Answer | undefined>): Promise<void> {
+    const [theirs, ours] = await Promise.all(this.#planes.map(send));
+    if (theirs?.code === ours?.code) return;
+    const shown = (answer: Answer | undefined) => `${answer?.code} (${answer?.body.message ?? 'no message'})`;
+    throw new Error(`Keel responds with ${shown(ours)}, not ${shown(theirs)}`);
   }
 
   /** Writes the status of pods whose names each plane has chosen by itself, as a kubelet would. */
@@ -133,13 +167,19 @@ export class Stage {
       : items.filter((item: Loose) => item.metadata.name.startsWith(this.own('')));
   }
 
-  async #call(plane: Server, method: string, kind: Kind, rest: string, body?: Loose): Promise<Loose> {
+  async #call(
+    plane: Server,
+    method: string,
+    kind: Kind,
+    rest: string,
+    body?: Loose,
+    tolerated: number[] = [],
+  ): Promise<Loose> {
     const path = PATHS[kind].replace('*', this.name) + rest;
     const type = method === 'PATCH' ? 'application/strategic-merge-patch+json' : 'application/json';
     const answer = await plane.call(method, path, body, { 'content-type': type });
     if (answer.code >= 200 && answer.code < 300) return answer.body;
-    // A controller may have deleted the object first.
-    if (method === 'DELETE' && answer.code === 404) return {};
+    if (tolerated.includes(answer.code)) return {};
     throw new Error(`${method} ${path}: ${answer.code} ${answer.body.message}`);
   }
 }

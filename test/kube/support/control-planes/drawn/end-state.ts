@@ -28,5 +28,6 @@ function withoutHistory(kind: Kind, original: Loose): Loose {
   // The names of revisions and the times are masked, so these facts would be lost.
   if (kind === 'StatefulSet') status.isRolledOut = status.currentRevision === status.updateRevision;
   if (kind === 'Job') status.hasStarted = status.startTime !== undefined;
+  if (kind === 'CronJob') status.lastRun = status.lastScheduleTime;
   return object;
 }

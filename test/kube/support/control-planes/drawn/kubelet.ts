@@ -8,6 +8,7 @@ import { running } from '../props.js';
 /** Pods end at this time, so every backoff of a Job has passed already. */
 const LONG_AGO = '2020-01-01T00:00:00Z';
 const UNREADY = { type: 'Ready', status: 'False', lastTransitionTime: LONG_AGO };
+const JOB_TRACKING = 'batch.kubernetes.io/job-tracking';
 const SIGTERM_CODE = 143;
 
 export const imageOf = (pod: Loose): string => pod.spec.containers[0].image;
@@ -30,7 +31,7 @@ export class Kubelet {
     } else if (phase === 'Pending' || phase === 'Running') {
       // A Job releases the pods that it stops. An exit before that would race with its count of failed indexes.
       const isEvicted = pod.status.conditions?.some(({ type }: Loose) => type === 'DisruptionTarget');
-      if (isEvicted || !pod.metadata.finalizers?.length) await this.exit(pod, SIGTERM_CODE);
+      if (isEvicted || !pod.metadata.finalizers?.includes(JOB_TRACKING)) await this.exit(pod, SIGTERM_CODE);
     } else if (deletionGracePeriodSeconds > 0) await this.#delete(pod, { gracePeriodSeconds: 0 });
   }
 

@@ -11,10 +11,16 @@ export const MIRRORED: readonly Kind[] = [
   'DaemonSet',
   'ControllerRevision',
   'Job',
+  'CronJob',
   'Pod',
+  'PersistentVolume',
   'PersistentVolumeClaim',
   'Endpoints',
   'EndpointSlice',
+  'ResourceQuota',
+  'PodDisruptionBudget',
+  'Namespace',
+  'Secret',
 ];
 const DRAIN_MS = 25;
 
@@ -47,7 +53,8 @@ export class Mirror {
   }
 
   #apply(kind: Kind, type: string, object: Loose): void {
-    const { namespace, name } = object.metadata;
+    // An object without a namespace has that of its scenario at the start of its name.
+    const { name, namespace = /^drawn-\d+/.exec(name)?.[0] } = object.metadata;
     const objects = this.#objects.get(`${namespace}/${kind}`) ?? new Map<string, Loose>();
     if (type === 'DELETED') objects.delete(name);
     else objects.set(name, object);

@@ -59,7 +59,7 @@ export async function runDrawn(servers: Pair<Server>, seeds: readonly number[], 
 }
 
 async function attach(server: Server): Promise<Plane> {
-  const plane = { mirror: new Mirror(), kubelet: new Kubelet(server) };
+  const plane = { server, mirror: new Mirror(), kubelet: new Kubelet(server) };
   await plane.mirror.follow(server, (pod) => void plane.kubelet.tend(pod));
   return plane;
 }

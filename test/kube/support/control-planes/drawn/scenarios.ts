@@ -1,12 +1,17 @@
-/** Draws the life of one workload. A scenario must not depend on a choice that Kubernetes leaves to chance. */
+/** Draws the life of one workload or other object. A scenario must not depend on a choice that Kubernetes leaves to chance. */
 import { Rng } from '../../../../../src/base/util/rng.js';
 import type { Stage } from '../stage.js';
+import { budget, namespace, quota } from './policies.js';
+import { cronJob, expiringJob } from './schedules.js';
 import type { Step } from './steps.js';
-import { POOL, WORKING_IMAGES, Workload } from './workload.js';
+import { ephemeralVolume, volume } from './storage.js';
+import { claimSpec, POOL, some, WORKING_IMAGES, Workload } from './workload.js';
 
 export function drawScenario(seed: number, stage: Stage): Step[] {
   const rng = new Rng(seed);
-  return rng.pick([deployment, deployment, replicaSet, statefulSet, statefulSet, daemonSet, job, job, job])(rng, stage);
+  const workloads = [deployment, deployment, replicaSet, statefulSet, statefulSet, daemonSet, job, job, job];
+  const others = [volume, volume, volume, ephemeralVolume, quota, quota, budget, cronJob, expiringJob, namespace];
+  return rng.pick([...workloads, ...others])(rng, stage);
 }
 
 function deployment(rng: Rng): Step[] {
@@ -28,7 +33,8 @@ function deployment(rng: Rng): Step[] {
     paused = !paused;
     return web.patch({ paused });
   };
-  const life = web.some(
+  const life = some(
+    rng,
     () => web.rollOut(),
     () => web.rollOut(),
     () => web.scale(),
@@ -41,7 +47,8 @@ function deployment(rng: Rng): Step[] {
 function replicaSet(rng: Rng): Step[] {
   const web = new Workload(rng, 'ReplicaSet', 'web');
   const create = web.create({ replicas: rng.between(1, 4) });
-  const life = web.some(
+  const life = some(
+    rng,
     () => web.scale(),
     () => web.disturbPod(),
   );
@@ -52,7 +59,6 @@ function statefulSet(rng: Rng): Step[] {
   const db = new Workload(rng, 'StatefulSet', 'db');
   const retention = () => rng.pick(['Retain', 'Delete']);
   const rolling = () => ({ type: 'RollingUpdate', rollingUpdate: { partition: rng.pick([0, 0, 1, 2]) } });
-  const claim = { storageClassName: '', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const spec = {
     replicas: rng.between(1, 4),
     serviceName: 'front',
@@ -60,12 +66,13 @@ function statefulSet(rng: Rng): Step[] {
     revisionHistoryLimit: rng.pick([0, 10]),
     podManagementPolicy: rng.pick(['OrderedReady', 'Parallel']),
     updateStrategy: rng.chance(1, 4) ? { type: 'OnDelete' } : rolling(),
-    volumeClaimTemplates: rng.chance(1, 2) ? [{ metadata: { name: 'data' }, spec: claim }] : [],
+    volumeClaimTemplates: rng.chance(1, 2) ? [{ metadata: { name: 'data' }, spec: claimSpec('1Gi') }] : [],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: retention(), whenScaled: retention() },
   };
   // The scheduler would wait for the claims, which no volume serves.
   const create = db.create(spec, { nodeName: `${POOL}-node` });
-  const life = db.some(
+  const life = some(
+    rng,
     () => db.rollOut(),
     () => db.rollOut(),
     () => db.scale(),
@@ -103,8 +110,9 @@ function daemonSet(rng: Rng, stage: Stage): Step[] {
   };
   // A rollout gets stuck on a random node, so no step may single out a node or a pod after a broken image.
   const life = rng.chance(1, 3)
-    ? agent.some(() => agent.rollOut())
-    : agent.some(
+    ? some(rng, () => agent.rollOut())
+    : some(
+        rng,
         () => agent.rollOut(WORKING_IMAGES),
         changeNode,
         () => ({ do: 'evict', pod: rng.below(3) }),
@@ -141,7 +149,7 @@ function job(rng: Rng): Step[] {
   const exit = (code: number) => (): Step => ({ do: 'exit', pod: rng.below(3), code });
   // An Indexed Job only grows, because it would lose a random index otherwise.
   const scale = () => batch.patch({ parallelism: isIndexed ? 3 : rng.below(4) });
-  const life = batch.some(exit(0), exit(0), exit(1), exit(42), () => ({ do: 'evict', pod: rng.below(3) }), scale);
+  const life = some(rng, exit(0), exit(0), exit(1), exit(42), () => ({ do: 'evict', pod: rng.below(3) }), scale);
   if (rng.chance(1, 4)) life.splice(rng.below(3), 0, batch.patch({ suspend: true }), batch.patch({ suspend: false }));
   if (rng.chance(1, 3)) life.push(batch.patch({ activeDeadlineSeconds: 1 }));
   return [create, ...life, ...batch.maybeDelete()];

@@ -3,11 +3,32 @@ import type { Rng } from '../../../../../src/base/util/rng.js';
 import type { Loose } from '../../../../../src/kube/api/object.js';
 import type { Kind } from '../stage.js';
 import type { Step } from './steps.js';
+import { deletion } from './steps.js';
 
 /** Name of the stage whose only node runs all pods but those of DaemonSets. */
 export const POOL = 'pool';
 export const WORKING_IMAGES = ['v1', 'v2', 'v3'];
 const IMAGES = [...WORKING_IMAGES, 'broken1', 'broken2'];
+
+/** Draws three to six steps. */
+export function some(rng: Rng, ...choices: (() => Step | Step[])[]): Step[] {
+  return Array.from({ length: rng.between(3, 6) }, () => rng.pick(choices)()).flat();
+}
+
+/** The spec of a pod that needs no scheduler, which would wait for its claims. */
+export function placedPod(more: Loose = {}): Loose {
+  const containers = [{ name: 'c', image: 'v1' }];
+  return { automountServiceAccountToken: false, nodeName: `${POOL}-node`, containers, ...more };
+}
+
+/** The pod's host name tells it from others when a step picks one. */
+export function barePod(name: string, more: Loose = {}): Loose {
+  return { metadata: { name }, spec: placedPod({ hostname: name, ...more }) };
+}
+
+export function claimSpec(storage: string, storageClassName = ''): Loose {
+  return { storageClassName, accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } };
+}
 
 export class Workload {
   readonly #rng: Rng;
@@ -51,11 +72,6 @@ export class Workload {
     ]);
   }
 
-  /** Draws three to six steps. */
-  some(...choices: (() => Step | Step[])[]): Step[] {
-    return Array.from({ length: this.#rng.between(3, 6) }, () => this.#rng.pick(choices)()).flat();
-  }
-
   /** May create a Service for the pods, and may then delete it while a finalizer holds it. */
   maybeExpose(): Step[] {
     const rng = this.#rng;
@@ -71,7 +87,7 @@ export class Workload {
         kind: 'Service',
         object: { metadata: { name: 'front', finalizers: ['example.com/hold'] }, spec },
       },
-      { do: 'delete', kind: 'Service', name: 'front', propagationPolicy: 'Background' },
+      deletion('Service', 'front'),
     ];
     return steps.slice(0, rng.pick([0, 0, 1, 1, 2]));
   }
@@ -80,7 +96,7 @@ export class Workload {
   maybeDelete(...afterOrphaning: Step[]): Step[] {
     if (this.#rng.chance(1, 2)) return [];
     const propagationPolicy = this.#rng.pick(['Background', 'Foreground', 'Orphan']);
-    const deletion: Step = { do: 'delete', kind: this.#kind, name: this.#name, propagationPolicy };
-    return propagationPolicy === 'Orphan' ? [deletion, ...afterOrphaning] : [deletion];
+    const step = deletion(this.#kind, this.#name, propagationPolicy);
+    return propagationPolicy === 'Orphan' ? [step, ...afterOrphaning] : [step];
   }
 }
