@@ -158,7 +158,8 @@ export class KeelError extends Error {
     return new KeelError(codeOf(status), hasTimedOut ? 'the signal of the call timed out' : message, {
       grpcCode: status.code,
       cause: because,
-      mayHaveHappened: status.sent && (UNCERTAIN.has(status.code) || status.message === NO_SPACE),
+      mayHaveHappened:
+        status.hasUnsettledAttempt || (status.sent && (UNCERTAIN.has(status.code) || status.message === NO_SPACE)),
     });
   }
 

@@ -12,7 +12,7 @@ export interface CallSettings {
 
 /**
  * Calls an rpc with its wire messages, which the output formats need.
- * @param repeat `read` if the call may run twice
+ * @param repeat `read` if the call changes nothing, so that it may be retried
  */
 export function call<Req, Res>(
   context: Context,

@@ -188,17 +188,18 @@ export class Place {
     const { lease } = this.session;
     const put = Op.put(this.key, value === undefined ? '' : toBuffer(value), { lease });
     const reads = [Op.get(this.key), Op.get(this.prefix, FIRST)];
-    const txn = {
-      compare: [waits ? Compare.missing(this.key) : isEmpty(this.prefix)],
-      success: [put, ...reads],
-      failure: value === undefined || !waits ? reads : [put, ...reads],
-    };
-    const result = await this.send(txn);
-    const [own, first] = result.responses.slice(-2).map(firstKeyOf);
-    const hasLostPlace = own === undefined && waits;
-    if (first === undefined || hasLostPlace) throw sessionExpired();
-    this.revision = own?.createRevision ?? 0;
-    return first.createRevision === this.revision ? result.header : null;
+    let condition = waits ? Compare.missing(this.key) : isEmpty(this.prefix);
+    for (;;) {
+      const result = await this.send({ compare: [condition], success: [put, ...reads], failure: reads });
+      const [own, first] = result.responses.slice(-2).map(firstKeyOf);
+      const hasLostPlace = own === undefined && waits;
+      if (first === undefined || hasLostPlace) throw sessionExpired();
+      this.revision = own?.createRevision ?? 0;
+      const hasOtherValue = waits && value !== undefined && own !== undefined && !own.value.equals(toBuffer(value));
+      if (!hasOtherValue) return first.createRevision === this.revision ? result.header : null;
+      // An adopted key gets its value under a condition too, or a late attempt would overwrite a later `proclaim`.
+      condition = Compare.modRevision(this.key, '=', own.modRevision);
+    }
   }
 
   /** Sends the request to join. It ends with the session, but not when the client closes, which then has to delete the key. */
@@ -215,8 +216,8 @@ export class Place {
     try {
       return await kv.txn(txn, { signal, timeoutMs: client.caller.timeoutMs / 3 });
     } catch (err) {
+      if (isTransient(err) || (err as KeelError).mayHaveHappened) new Place(this.session, this.prefix).#sweep();
       if (!isTransient(err)) throw err;
-      new Place(this.session, this.prefix).#sweep();
       return await kv.txn(txn, { signal, idempotent: true });
     } finally {
       ended.removeEventListener('abort', giveUp);

@@ -166,7 +166,7 @@ export class LeaseKeeper {
       if (lease.deadlineAt > now) nextAt = Math.min(nextAt, lease.deadlineAt);
     }
     if (late.length > 0) this.#end(late, { kind: 'unreachable' });
-    // Even the only endpoint gets a second stream, which a proxy may pass to another member.
+    // Open a second stream even if there is only one endpoint: it may be a proxy that routes the new stream to another member.
     if (silent && this.#keeper.open) {
       if (!this.#keeper.mayReturn) for (const lease of this.#leases.values()) lease.slowAskedAt = lease.askedAt;
       this.#keeper.abandon();

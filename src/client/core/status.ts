@@ -32,6 +32,8 @@ export interface Status {
   readonly sent: boolean;
   /** Failure of the last attempt, if a deadline or close ended the retries. */
   readonly cause?: Status;
+  /** @internal set if an earlier attempt of an idempotent write may be applied, whatever became of the last attempt. */
+  readonly hasUnsettledAttempt?: true;
 }
 
 export const OK: Status = Object.freeze({ code: GrpcCode.OK, message: '', sent: true });
@@ -60,10 +62,10 @@ export function deadlineExceeded({ sent, cause }: { sent: boolean; cause: Status
 }
 
 /**
- * Whether a call is idempotent. `read`: always safe to retry. `write`: retried only if the first attempt was
- * certainly not executed.
+ * When a call is retried. A `read` is always retried, and a `write` only if the first attempt was certainly not executed.
+ * An `idempotent` write is retried like a read, so an attempt may be applied after the call has ended.
  */
-export type Repeat = 'read' | 'write';
+export type Repeat = 'read' | 'idempotent' | 'write';
 
 /** Next step after a failed attempt. */
 export type Verdict = 'final' | 'retry' | 'authenticate';

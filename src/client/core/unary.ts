@@ -63,6 +63,8 @@ export class UnaryCall implements Call, ConnectionUser {
   /** Endpoints tried in this round. */
   #tried: Set<Endpoint> | null = null;
   #lastFailure: Status | null = null;
+  /** Whether the call has moved on from an attempt that may have been executed, or may still be. */
+  #hasUnsettledAttempt = false;
   #finished = false;
 
   constructor(link: Link, path: string, request: Buffer, options: UnaryOptions, done: UnaryDone) {
@@ -93,7 +95,7 @@ export class UnaryCall implements Call, ConnectionUser {
 
   /** False for a write between attempts: it is retried only if it was certainly not executed. */
   get #mayBeExecuted(): boolean {
-    return this.#attempt !== null || this.#options.repeat === 'read';
+    return this.#attempt !== null || this.#options.repeat !== 'write';
   }
 
   /**
@@ -170,7 +172,7 @@ export class UnaryCall implements Call, ConnectionUser {
     );
     this.#attempt = attempt;
     if (
-      this.#options.repeat === 'read' &&
+      this.#options.repeat !== 'write' &&
       !this.#options.endpoint &&
       endpoints.size > 1 &&
       Number.isFinite(remaining)
@@ -213,6 +215,7 @@ export class UnaryCall implements Call, ConnectionUser {
       return;
     }
     this.#lastFailure = status;
+    this.#hasUnsettledAttempt ||= judge(status, 'write') === 'final';
     this.#options.onRetry?.(endpoint.url, status.message);
     this.#retry(endpoint);
   }
@@ -254,6 +257,7 @@ export class UnaryCall implements Call, ConnectionUser {
     const slow = (this.#slow ??= new Map<Endpoint, Call>());
     if (slow.has(endpoint)) attempt.cancel();
     else slow.set(endpoint, attempt);
+    this.#hasUnsettledAttempt = true;
     this.#endAttempt();
     this.#options.onRetry?.(endpoint.url, 'the member did not respond');
     return endpoint;
@@ -284,6 +288,7 @@ export class UnaryCall implements Call, ConnectionUser {
     this.#endAttempt();
     if (this.#deadlineTimer !== null) this.#link.env.timers.clear(this.#deadlineTimer);
     if (this.#waitTimer !== null) this.#link.env.timers.clear(this.#waitTimer);
-    this.#done(status, reply);
+    const isUnsettled = this.#hasUnsettledAttempt && this.#options.repeat === 'idempotent';
+    this.#done(isUnsettled ? { ...status, hasUnsettledAttempt: true } : status, reply);
   }
 }

@@ -98,7 +98,7 @@ const RULES: Rules = {
   ttl: DURATION_OR_NONE,
   dialTimeoutMs: DURATION,
   keepaliveTimeoutMs: DURATION,
-  // A negative wait may be meant as no limit, or as no time left.
+  // A negative waitMs is rejected because it is ambiguous: it could mean "wait for ever" or "the deadline has passed".
   waitMs: { ...DURATION, guess: refuse },
   maxRequestBytes: SIZE,
   maxReceiveBytes: SIZE,

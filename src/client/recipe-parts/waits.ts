@@ -72,7 +72,7 @@ export function hasCode(err: unknown, code: KeelError['code']): boolean {
   return err instanceof KeelError && err.code === code;
 }
 
-/** Repeats an idempotent call through outages, until the signal. */
+/** Repeats a call through outages, until the signal. A write needs a condition, since any attempt may be applied later. */
 export async function persist<T>(caller: Caller, signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -40,7 +40,11 @@ export class BasicClient {
     return this.kv.delete(key, options);
   }
 
-  /** Compares, then runs one of two lists of operations, all in one revision. */
+  /**
+   * Compares, then runs one of two lists of operations, all in one revision.
+   * @param options.idempotent retries the transaction like a read. An attempt may then be applied after the call has returned,
+   * and undo a later write. To prevent that, compare the `modRevision` of a key that the transaction changes.
+   */
   txn(txn: TxnInput, options?: CallOptions & { readonly idempotent?: boolean | undefined }): Promise<TxnResult> {
     return this.kv.txn(txn, options);
   }

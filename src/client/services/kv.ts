@@ -179,7 +179,8 @@ export class KvService {
 
   /**
    * Runs a transaction atomically. `succeeded` tells whether all its conditions held.
-   * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
+   * @param options.idempotent retries the transaction like a read. An attempt may then be applied after the call has returned,
+   * and undo a later write. To prevent that, compare the `modRevision` of a key that the transaction changes.
    */
   async txn(
     txn: TxnInput,
@@ -188,7 +189,8 @@ export class KvService {
     options = readTxnOptions(options);
     const { prefix } = this.#caller;
     const request = prefixedTxn(prefix, txnRequest(txn));
-    const repeat = options.idempotent || isReadOnly(request) ? 'read' : 'write';
+    const asWrite = options.idempotent ? 'idempotent' : 'write';
+    const repeat = isReadOnly(request) ? 'read' : asWrite;
     const reply = await this.#caller.call(
       KV.Txn.path,
       wire.encodeTxnRequest(request),

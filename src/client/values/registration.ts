@@ -5,6 +5,7 @@ import { GrpcCode } from '../core/status.js';
 import { KeelError, timedOut } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { toBuffer } from '../messages/bytes.js';
+import type { LeaseId } from '../messages/ops.js';
 import { Compare, Op } from '../messages/ops.js';
 import { GUARD_ALIAS, optionsOf } from '../messages/option-names.js';
 import { grant, RenewedLease, sessionExpired } from '../recipe-parts/renewed-lease.js';
@@ -60,6 +61,8 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
   #value: Buffer = Buffer.alloc(0);
   /** The sessions under which the key may be stored. The last one is in use. */
   #sessions: RenewedLease[] = [];
+  /** Every lease that the registration has had. A late attempt can create the key under a lease that the client has given up. */
+  readonly #leases = new Set<LeaseId>();
   /** The key's revision as last seen. Each write depends on it, so that a request that arrives late undoes no update. */
   #modRevision = 0;
   /** Ends when the last of the reads and writes has ended, which run one after the other. */
@@ -69,7 +72,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
   /** The updates whose write has not begun, the oldest first. */
   #updates: Update[] = [];
   #isUpdating = false;
-  /** Whether the write of `#value` has failed for want of a member, and must be repeated. */
+  /** Whether `#value` must be written again, because a failed write may have left another value in the store. */
   #isBehind = false;
   #revoked: Promise<unknown> = Promise.resolve();
 
@@ -186,6 +189,8 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
       } else {
         // The store may refuse this value alone, so the one before it gets its own attempt.
         this.#value = old;
+        // An earlier attempt with the rejected value may still be applied. Writing the old value again undoes or prevents that.
+        this.#isBehind ||= (err as KeelError).mayHaveHappened;
         newest.reject(err);
         this.#updates = [...updates.slice(0, -1), ...this.#updates];
       }
@@ -224,6 +229,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
     if (signal.aborted) throw KeelError.canceled(signal.reason);
     const session = new RenewedLease(this.#client, lease, this.#ttl);
     this.#sessions.push(session);
+    this.#leases.add(lease);
     return session;
   }
 
@@ -255,13 +261,13 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
 
   /** Waits until the key is missing or the lease has ended. */
   async #loss(written: number): Promise<void> {
-    const { signal, lease } = this.#sessions.at(-1) as RenewedLease;
+    const { signal } = this.#sessions.at(-1) as RenewedLease;
     const look = async (): Promise<number | null> => {
       const { kvs, header } = await this.#client.get(this.#key, { signal });
       const [kv] = kvs;
       this.#modRevision = kv?.modRevision ?? 0;
       // A restore, or a request that arrived late, has brought an earlier value back.
-      if (kv?.lease === lease && !kv.value.equals(this.#value)) return await this.#write();
+      if (kv !== undefined && this.#leases.has(kv.lease) && !kv.value.equals(this.#value)) return await this.#write();
       return kv === undefined ? null : header.revision;
     };
     for (let revision: number | null = written; revision !== null && !signal.aborted; ) {

@@ -42,11 +42,11 @@ export function duringAnswer(event: () => unknown): Fault {
 }
 
 /** The call fails at once, and its request reaches the member when the test delivers it. */
-export function delayed(): Fault & { deliver(): Promise<unknown> } {
+export function delayed(why = BROKEN): Fault & { deliver(): Promise<unknown> } {
   let held: () => Promise<unknown> = () => Promise.reject(new Error('no request was held back'));
   const fault: Fault = async (send) => {
     held = send;
-    return [BROKEN, null];
+    return [why, null];
   };
   return Object.assign(fault, { deliver: () => held() });
 }
