@@ -63,6 +63,11 @@ export const HELPER_FAULTS = {
     durations: [1000, 7000],
     make: (stage, step) => stage.delay(processOf(step), step.forMs),
   },
+  late: {
+    phrase: 'the first attempts of the writes of PROCESS fail, and are applied after they were held back FOR',
+    durations: [300, 1500, 6000],
+    make: (stage, step) => stage.applyLate(processOf(step), step.forMs),
+  },
   pause: {
     phrase: 'PROCESS is paused FOR',
     durations: [1500, 6000, 15_000],

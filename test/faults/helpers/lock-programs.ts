@@ -150,6 +150,24 @@ export const mutex: Program = async (run) => {
   return () => queueEmpties(run, 'app/lock');
 };
 
+/** Each Mutex has a name of its own, so no later task of the session adopts and releases a key that was left behind. */
+export const single: Program = async (run) => {
+  const { Mutex, Session } = run.stage.api;
+  const sessions = new Map<Actor, Session>();
+  let names = 0;
+  run.repeat('Mutex that is used once', LOCK_ERRORS, async (actor) => {
+    if (!sessions.get(actor)?.alive) sessions.set(actor, await Session.open(actor.client, { ttl: 3 * run.stage.ttl }));
+    const mutex = new Mutex(sessions.get(actor) as Session, `app/single/${++names}`);
+    await mutex.lock();
+    await mutex.unlock();
+  });
+  return async () => {
+    // A restore may bring back a lock that a session had released.
+    if (run.stage.restores > 0) await Promise.all([...sessions.values()].map((session) => session.close()));
+    await queueEmpties(run, 'app/single');
+  };
+};
+
 /** Each process asks for a lock several times without waiting between the calls. Sometimes it only tries the lock. */
 export const order: Program = async (run) => {
   const tryThrice = ({ client, name }: Actor) => {
@@ -211,6 +229,37 @@ export const leader: Program = async (run) => {
     await allSee(undefined);
     await run.insist(() => run.admin.withLeadership('app/leader', 'last', () => allSee('last'), { ttl: 60 }));
   };
+};
+
+/** Each process leads twice with one session, and changes its value while it leads. */
+export const proclaim: Program = async (run) => {
+  const { Election, Session } = run.stage.api;
+  let values = 0;
+  run.repeat('Election', [...LOCK_ERRORS, 'ERR_ELECTION_NOT_LEADER'], async (actor, rng) => {
+    const { restores } = run.stage;
+    const session = await Session.open(actor.client, { ttl: 3 * run.stage.ttl });
+    const election = new Election(session, 'app/election');
+    const publish = async (how: 'campaign' | 'proclaim') => {
+      const value = `${++values}`;
+      await election[how](value);
+      const before = await election.leader();
+      await actor.sleep(rng.pick([0, 400]));
+      const after = await election.leader();
+      const isSameTerm = after?.lease === session.lease && after.createRevision === before?.createRevision;
+      const isRight = !isSameTerm || `${after.value}` === value || restores !== run.stage.restores;
+      run.check('E5', isRight, () => `${actor.name} has published ${value}, and leads with ${after?.value}`);
+    };
+    try {
+      for (const _ of [1, 2]) {
+        await publish('campaign');
+        await publish('proclaim');
+        await election.resign();
+      }
+    } finally {
+      await session.close();
+    }
+  });
+  return () => queueEmpties(run, 'app/election');
 };
 
 /** The processes lock one to three names in any order, and each name protects a counter. */

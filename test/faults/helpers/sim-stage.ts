@@ -5,6 +5,8 @@ import { SimNode } from '../../../src/sim/env/node.js';
 import { readerOf } from '../../../src/sim/selftest/scenarios/restored.js';
 import { ClientStage } from '../../../src/sim/stage/client-stage.js';
 import { behindBalancer, behindNat } from './balancer.js';
+import type { Attempt } from './late-attempts.js';
+import { withLateAttempts } from './late-attempts.js';
 import type { Actor, Api, Stage } from './stage.js';
 import { PASSWORD, PROCESSES } from './stage.js';
 
@@ -18,6 +20,8 @@ const RUN_MS_MAX = 1_200_000;
 const RECOVERY_MS = 8000;
 /** Time that the load balancer needs to notice that a member is cut off. */
 const PROBE_MS = 2000;
+/** Time during which the fault `late` holds back the attempts of a process. */
+const HOLDING_MS = 5000;
 
 export class SimStage extends ClientStage implements Stage {
   readonly api: Api;
@@ -34,6 +38,8 @@ export class SimStage extends ClientStage implements Stage {
   readonly #hasBalancer: boolean;
   /** The member to which the load balancer has sent the last connection of each process. */
   readonly #routes = new Map<string, number>();
+  /** For each process whose attempts are being held back, the function that takes them. */
+  readonly #holders = new Map<string, (attempt: Attempt) => boolean>();
   #lastRoute = 0;
   #names = 0;
   /** Time at which the last crash or freeze of a member, or the last change of users, ends. */
@@ -63,9 +69,10 @@ export class SimStage extends ClientStage implements Stage {
     // Only this process has no streams. The real transport keeps a connection with streams alive by its pings.
     if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
     if (user !== null && this.#login === 'certificate') this.certificates.set(name, user);
+    const holdsBack = (attempt: Attempt) => this.#holders.get(name)?.(attempt) ?? false;
     const client = new this.api.KeelClient({
       endpoints: isBalanced ? 'http://balancer:2379' : this.endpoints,
-      dialer: this.dialer(name, way, timers),
+      dialer: withLateAttempts(this.dialer(name, way, timers), timers.defer, holdsBack),
       env: { clock, timers, rng: this.#rng.split(name) },
       ...(user === null || this.certificates.has(name) ? {} : { auth: { name: user, password: PASSWORD } }),
     });
@@ -148,6 +155,29 @@ export class SimStage extends ClientStage implements Stage {
     await this.sleep(ms);
     for (const node of nodes) net.unclog(name, node.name);
     this.reset(name);
+  }
+
+  /** For a while, the first attempt of each write of a process fails at once, and reaches a member `byMs` later. Retries pass. */
+  async applyLate(name: string, byMs: number): Promise<void> {
+    // The attempts come from a host of their own, since they have left the process, and its faults no longer reach them.
+    const host = this.newName(`${name}-late`);
+    const { net, timers } = this.addHost(host);
+    if (this.certificates.has(name)) this.certificates.set(host, this.certificates.get(name) as string);
+    const dialer = this.dialer(host, net, timers);
+    const connections = this.endpoints.map((endpoint) => dialer.dial(endpoint));
+    const held: Buffer[] = [];
+    const hold = ({ path, request, options }: Attempt) => {
+      if (held.some((earlier) => earlier.equals(request))) return false;
+      const connection = connections[held.push(request) % connections.length];
+      const { restores } = this;
+      // A restore replaces the members, and with them the attempts that they have not applied.
+      timers.set(byMs, () => restores === this.restores && connection?.unary(path, request, options, () => {}));
+      return true;
+    };
+    this.#holders.set(name, hold);
+    await this.sleep(HOLDING_MS);
+    if (this.#holders.get(name) === hold) this.#holders.delete(name);
+    await this.sleep(byMs);
   }
 
   protected override resume(name: string): void {

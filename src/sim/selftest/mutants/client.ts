@@ -263,6 +263,29 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     edits: [{ file: PLACE, from: 'this.join(value, wait)', to: 'this.join(value, true)' }],
   },
   {
+    name: 'client-late-campaign-overwrites',
+    breaks: 'a late attempt to campaign replaces the value that the leader has proclaimed since',
+    promises: ['E5'],
+    aim: { programs: ['proclaim'], faults: ['late'], logins: ['none'] },
+    edits: [{ file: PLACE, from: 'failure: reads', to: 'failure: waits && value ? [put, ...reads] : reads' }],
+  },
+  {
+    name: 'client-late-registration-overwrites',
+    breaks: 'a late attempt of a registration undoes a later update',
+    promises: ['R2'],
+    aim: { programs: ['register'], faults: ['late'], logins: ['none'] },
+    edits: [
+      { file: 'client/values/registration.js', from: "Compare.modRevision(this.#key, '=', this.#modRevision)", to: '' },
+    ],
+  },
+  {
+    name: 'client-late-join-holds-lock',
+    breaks: 'a late attempt to lock a Mutex holds the lock for nobody',
+    promises: ['L1'],
+    aim: { programs: ['single'], faults: ['late'], logins: ['none'] },
+    edits: [{ file: PLACE, from: '.#sweep();', to: ';' }],
+  },
+  {
     name: 'client-never-dials-again',
     breaks: 'a client behind a load balancer stays with a member that is cut off',
     promises: ['C10'],
