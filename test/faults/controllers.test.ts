@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { extended } from '../support/vitest/tiers.js';
 import { play } from './controllers/run.js';
-import { scenarios } from './controllers/scenario.js';
+import { scenarios } from './controllers/scenarios/scenario.js';
 import { describeFailure } from './controllers/timeline.js';
 import type { Counts } from './search/layer.js';
 import { addCounts, unreachedRules } from './search/layer.js';

@@ -1,9 +1,21 @@
 import { inspect } from 'node:util';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { DeleteQuery } from '../../../src/kube/kit/api.js';
-import { configMapOf, containersOf, SERVICE, SHOP, WIDGET_CRD, workloadManifest } from './manifests.js';
+import { ApiStatusError } from '../../../src/kube/kit/api-status-error.js';
+import { injectFault } from './inject-fault.js';
+import {
+  BUILT_IN_OBJECTS,
+  CORRECTIONS,
+  configMapOf,
+  containersOf,
+  SERVICE,
+  SHOP,
+  WIDGET_CRD,
+  workloadManifest,
+} from './manifests.js';
 import { imageOf, isActive, NAMESPACE, nameOf, titleOf } from './objects.js';
-import type { Action, Fault, Scenario } from './scenario.js';
+import type { Scenario } from './scenarios/scenario.js';
+import type { Action } from './scenarios/steps.js';
 import { create, ignoreTooLate, resourceOf } from './world/client.js';
 import type { World } from './world/world.js';
 
@@ -23,7 +35,7 @@ export class Director {
   constructor(world: World, scenario: Scenario) {
     this.#world = world;
     this.#scenario = scenario;
-    this.#manifests = scenario.workloads.map((workload, i) => workloadManifest(workload, 'ab'[i]!));
+    this.#manifests = scenario.workloads.map((workload, i) => workloadManifest(workload, 'abcd'[i]!));
   }
 
   async takeSteps(): Promise<void> {
@@ -36,12 +48,12 @@ export class Director {
       history.note(`fault: the controllers' ${slowMethod} requests are slow`);
       network.slowDown(slowMethod, Infinity);
     }
-    this.#inject(fault, this.#manifests[0]!);
+    injectFault(this.#world, fault, this.#manifests[0]!.kind);
     for (const manifest of [...(hasService ? [SERVICE] : []), ...this.#manifests]) await this.#create(manifest);
     for (const step of steps) {
       await loop.sleep(step.afterMs);
-      const manifest = this.#manifests[step.workload] ?? this.#manifests[0]!;
-      this.#inject(step.fault, manifest);
+      const manifest = this.#manifests[step.workload % this.#manifests.length]!;
+      injectFault(this.#world, step.fault, manifest.kind);
       await this.#act(step.action, manifest).catch(ignoreTooLate);
     }
   }
@@ -51,32 +63,13 @@ export class Director {
     history.note('the faults have stopped, and all pods may become ready');
     kubelets.heal();
     for (const object of history.all()) {
-      if (object.spec?.paused || object.spec?.suspend) await this.#togglePause(object);
+      const isPaused = Boolean(object.spec?.paused || object.spec?.suspend);
+      // A CronJob would never stop writing.
+      const shouldPause = object.kind === 'CronJob';
+      if (isPaused !== shouldPause) await this.#togglePause(object).catch(ignoreTooLate);
+      if (object.kind === 'ResourceQuota') await this.#correct(object).catch(ignoreTooLate);
       if (object.metadata.labels?.[POD_SECURITY]) await this.#label(object, { [POD_SECURITY]: null });
     }
-  }
-
-  #inject(fault: Fault | null, { kind }: KubeObject): void {
-    const { history, network } = this.#world;
-    if (fault === null) return;
-    if ('skips' in fault) return void network.writeFaults.push({ ...fault });
-    if (fault.does === 'slow') {
-      const creator = { Deployment: 'replicaset', Widget: 'garbage-collector' }[kind] ?? kind.toLowerCase();
-      const name = fault.controller === 'creator' ? creator : fault.controller;
-      const actor = name === 'scheduler' ? name : `${name}-controller`;
-      history.note(`fault: the requests of ${actor} are slow for ${fault.forMs} ms`);
-      return network.slowDown(actor, fault.forMs);
-    }
-    const plurals: Record<string, string> = {
-      workload: `${kind.toLowerCase()}s`,
-      revisions: { Deployment: 'replicasets', Widget: 'configmaps', Job: 'pods' }[kind] ?? 'controllerrevisions',
-    };
-    const plural = plurals[fault.informer] ?? fault.informer;
-    const losesEvents = fault.does === 'relist';
-    history.note(
-      `fault: the informer of ${plural} ${losesEvents ? 'misses all events' : 'lags'} for ${fault.forMs} ms`,
-    );
-    network.stall(plural, fault.forMs, { losesEvents });
   }
 
   async #act(action: Action, manifest: KubeObject): Promise<void> {
@@ -94,7 +87,23 @@ export class Director {
       case 'delete the CRD':
         return this.#delete(WIDGET_CRD);
       case 'delete the namespace':
-        return this.#delete(SHOP);
+        return this.#deleteNamespace();
+      case 'create the namespace':
+        return this.#create(SHOP);
+      case 'delete a built-in object':
+        return this.#delete(BUILT_IN_OBJECTS[action.object]);
+      case 'delete a claim': {
+        const claims = this.#world.history.all('PersistentVolumeClaim');
+        const claim = claims[action.claim % claims.length];
+        return claim && this.#delete(claim);
+      }
+      case 'delete by force':
+        await this.#delete(manifest, { propagationPolicy: 'Foreground' });
+        return this.#patch(manifest, { metadata: { finalizers: null } }, 'removes the finalizers');
+      case 'replace':
+        return this.#replace(manifest);
+      case 'correct':
+        return this.#correct(manifest);
       case 'forbid new pods':
         return this.#label(SHOP, { [POD_SECURITY]: 'restricted' });
       case 'strike a pod':
@@ -109,8 +118,9 @@ export class Director {
   async #edit(action: Action, { kind, metadata }: KubeObject): Promise<void> {
     const { history } = this.#world;
     const workload = history.named(kind, metadata.name!);
-    if (workload === undefined || kind === 'Widget') return;
+    if (workload === undefined) return;
     if (action.does === 'pause or resume') return this.#togglePause(workload);
+    if (workload.spec.template === undefined) return;
     if (action.does === 'scale') {
       if (kind !== 'DaemonSet')
         await this.#setSpec(workload, { [kind === 'Job' ? 'parallelism' : 'replicas']: action.replicas });
@@ -126,8 +136,32 @@ export class Director {
     await this.#patch(workload, { spec }, `sets the image ${image}`);
   }
 
+  async #correct(object: KubeObject): Promise<void> {
+    const spec = CORRECTIONS[object.kind];
+    if (spec !== undefined) await this.#setSpec(object, spec);
+  }
+
+  /** Puts the first manifest back, as `kubectl replace` does. The object loses all that others have added to its spec and metadata. */
+  async #replace(manifest: KubeObject): Promise<void> {
+    const { history, user } = this.#world;
+    const current = history.named(manifest.kind, nameOf(manifest));
+    // A Job's selector and a claim's volume cannot be removed.
+    if (current === undefined || manifest.kind === 'Job' || current.spec.volumeName) return;
+    const metadata = { ...manifest.metadata, resourceVersion: current.metadata.resourceVersion! };
+    await resourceOf(user, manifest).update(metadata.namespace ?? '', { ...manifest, metadata });
+    history.note(`the user replaces ${titleOf(manifest)}`);
+  }
+
+  /** A create is under way meanwhile, and slow admission may hold it until the namespace is gone. */
+  async #deleteNamespace(): Promise<void> {
+    const { loop, user } = this.#world;
+    const lateCreate = create(user, configMapOf([])).catch(ignoreTooLate);
+    await loop.sleep(1);
+    await Promise.all([lateCreate, this.#delete(SHOP)]);
+  }
+
   async #togglePause(workload: KubeObject): Promise<void> {
-    const field = { Deployment: 'paused', Job: 'suspend' }[workload.kind];
+    const field = { Deployment: 'paused', Job: 'suspend', CronJob: 'suspend' }[workload.kind];
     if (field !== undefined) await this.#setSpec(workload, { [field]: !workload.spec[field] });
   }
 
@@ -147,7 +181,12 @@ export class Director {
       return kubelets.report(pod, ({ fails: 'Failed', exits: 'Succeeded', 'turns unready': 'Running' } as const)[fate]);
     }
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: nameOf(pod) } };
-    await resourceOf(user, pod).post(NAMESPACE, nameOf(pod), 'eviction', eviction);
+    try {
+      await resourceOf(user, pod).post(NAMESPACE, nameOf(pod), 'eviction', eviction);
+    } catch (error) {
+      if (!(error instanceof ApiStatusError && error.code === 429)) throw error;
+      history.note('its disruption budget rejects the eviction');
+    }
   }
 
   async #strikeNode({ node: name, fate }: Action & { does: 'strike a node' }): Promise<void> {
@@ -163,9 +202,11 @@ export class Director {
 
   async #create(manifest: KubeObject): Promise<void> {
     const { history, user } = this.#world;
-    const { template, selector: _, ...spec } = manifest.spec;
+    const { template, selector: _, ...spec } = manifest.spec ?? {};
     const created = await create(user, manifest);
-    history.note(`the user creates ${titleOf(manifest)} ${inWords({ ...spec, image: template && imageOf(manifest) })}`);
+    history.note(
+      `the user creates ${titleOf(manifest)} ${inWords({ ...spec, image: template && imageOf(manifest), volumes: template?.spec.volumes })}`,
+    );
     for (let i = 0; i < (spec.configMaps ?? 0); i++) {
       // The third ConfigMap has a second owner, which may outlive the first.
       await create(user, configMapOf([created, ...(i === 2 ? history.all('Node').slice(-1) : [])]));

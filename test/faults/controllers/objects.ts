@@ -1,5 +1,5 @@
 /** Reads objects for the rules, which share no code with the controllers that they check. */
-import type { KubeObject } from '../../../src/kube/api/object.js';
+import type { KubeObject, Loose } from '../../../src/kube/api/object.js';
 
 /** The namespace of all workloads. */
 export const NAMESPACE = 'shop';
@@ -16,7 +16,7 @@ export const isOwnedBy = (object: KubeObject, owner: KubeObject): boolean =>
 export const hasFinalizer = (object: KubeObject | undefined, name: string): boolean =>
   object?.metadata.finalizers?.includes(name) === true;
 
-const conditionOf = (object: KubeObject, type: string) =>
+export const conditionOf = (object: KubeObject, type: string) =>
   object.status?.conditions?.find((condition: { type: string }) => condition.type === type);
 export const holds = (object: KubeObject, type: string): boolean => conditionOf(object, type)?.status === 'True';
 
@@ -25,6 +25,17 @@ export const imageOf = ({ spec }: KubeObject): string => (spec.template?.spec ??
 export const hasEnded = (pod: KubeObject): boolean => ['Succeeded', 'Failed'].includes(pod.status.phase);
 export const isActive = (pod: KubeObject): boolean => !hasEnded(pod) && !isDeleting(pod);
 export const isReady = (pod: KubeObject): boolean => holds(pod, 'Ready');
+
+export const isFinished = (job: KubeObject): boolean => holds(job, 'Complete') || holds(job, 'Failed');
+
+/** Whether the pod is on a node and has the claim as a volume. Only its own ephemeral claims count, not those of a former pod. */
+export function usesClaim(pod: KubeObject, claim: KubeObject): boolean {
+  const isClaim = ({ name, ephemeral, persistentVolumeClaim }: Loose) =>
+    ephemeral
+      ? `${nameOf(pod)}-${name}` === nameOf(claim) && isOwnedBy(claim, pod)
+      : persistentVolumeClaim?.claimName === nameOf(claim);
+  return pod.spec.nodeName !== undefined && (pod.spec.volumes ?? []).some(isClaim);
+}
 
 export function isAvailable(pod: KubeObject | undefined, workload: KubeObject, atMs = Date.now()): boolean {
   if (pod === undefined || !isActive(pod) || !isReady(pod)) return false;

@@ -8,7 +8,7 @@ import { INITIAL_OBJECTS } from './manifests.js';
 import { titleOf } from './objects.js';
 import { Checker, NO_EXCEPTION, WRITES_STOP } from './rules/index.js';
 import type { Violation } from './rules/rule.js';
-import type { Scenario } from './scenario.js';
+import type { Scenario } from './scenarios/scenario.js';
 import { create } from './world/client.js';
 import { EventLoop } from './world/event-loop.js';
 import type { World } from './world/world.js';
@@ -27,8 +27,11 @@ export interface Outcome {
 const AFTERMATH_MS = 40_000;
 /** A run ends when its rules hold after this long without a write. The longest period of a controller is 30 s. */
 const QUIET_MS = 35_000;
-/** A work queue backs off for up to 1,000 s, and a Job for up to 600 s. */
-const SETTLE_MS = 3_000_000;
+/** A work queue backs off for up to 1,000 s. That is longer than any other backoff, any resync and any drawn TTL. */
+const BACKOFF_MAX_MS = 1_000_000;
+const SETTLE_MS = 3 * BACKOFF_MAX_MS;
+/** The slowest first action of a controller is that on the pods of a deleted node, after 60 s. */
+const AFTER_RESTART_MS = 65_000;
 const WRITES_MAX = 5000;
 
 /** The writes that make an idle cluster. All runs of a thread begin with them. */
@@ -72,8 +75,11 @@ class Run {
       world.network.heal();
       await this.#waitFor(() => this.#checker.checkObjects('afterFaults', world.history));
       await director.heal();
-      const isQuiet = () => loop.now - this.#lastWrite!.atMs >= QUIET_MS;
-      await this.#waitFor(() => (isQuiet() ? this.#checker.checkObjects('atEnd', world.history) : this.#restless()));
+      await this.#waitForEnd(QUIET_MS);
+      if (scenario.restarts) {
+        await this.#waitForEnd(BACKOFF_MAX_MS + QUIET_MS);
+        await this.#restart();
+      }
       const counts = { writes: this.#writes, faults: world.network.struck };
       return {
         violation: null,
@@ -97,6 +103,22 @@ class Run {
     this.#lastWrite = write;
     const violation = ++this.#writes > WRITES_MAX ? this.#restless() : this.#checker.checkWrite(write, history);
     if (violation !== null) this.#fail(violation);
+  }
+
+  /** Waits until nothing has been written for `quietMs`, and the rules of the end hold. */
+  #waitForEnd(quietMs: number): Promise<void> {
+    const { loop, history } = this.#world;
+    const isQuiet = () => loop.now - this.#lastWrite!.atMs >= quietMs;
+    return this.#waitFor(() => (isQuiet() ? this.#checker.checkObjects('atEnd', history) : this.#restless()));
+  }
+
+  async #restart(): Promise<void> {
+    if (this.#failure !== undefined) return;
+    const { loop, history } = this.#world;
+    history.note('the API server and the controllers start anew');
+    this.#checker.noteRestart();
+    await this.#world.restart();
+    await loop.sleep(AFTER_RESTART_MS);
   }
 
   /** Waits until the check finds nothing, and fails the run if that takes too long. */

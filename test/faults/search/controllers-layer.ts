@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { play } from '../controllers/run.js';
-import { scenarios } from '../controllers/scenario.js';
+import { scenarios } from '../controllers/scenarios/scenario.js';
 import { describeFailure } from '../controllers/timeline.js';
 import type { Broken, Layer, Passed } from './layer.js';
 

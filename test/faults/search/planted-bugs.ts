@@ -172,6 +172,53 @@ const controllers = [
   ),
 ];
 
+/** Bugs that Keel 0.11.0 had in its volumes, namespaces, quotas and built-in objects. */
+const lifecycle: PlantedBug[] = [
+  {
+    name: 'service-stays-deleted',
+    file: 'kube/app/bootstrap.js',
+    from: 'void run();',
+    to: '',
+    layer: 'controllers',
+  },
+  controllerBug(
+    'volume-gets-second-claim',
+    'persistent-volume/links',
+    'this.#claims.byIndex(BY_VOLUME, keyOf(volume))',
+    '[]',
+  ),
+  controllerBug('ephemeral-claim-blocks-its-pod', 'storage-protection', '&& !isShutDown(pod)', ''),
+  {
+    name: 'late-create-outlives-namespace',
+    file: 'kube/apiserver/registry/prefix-store.js',
+    from: 'guard?.resourceVersion',
+    to: 'undefined',
+    layer: 'controllers',
+  },
+  controllerBug(
+    'corrected-volume-stays-free',
+    'persistent-volume/index',
+    "!isDeleted && volume.status.phase === 'Available'",
+    'false',
+  ),
+  controllerBug('replaced-volume-stays-unprotected', 'storage-protection', 'if (!isProtected)', 'if (false)'),
+];
+
+/** Each breaks a rule of the controllers that none of the bugs above breaks. */
+const rules = [
+  controllerBug(
+    'used-claim-is-unprotected',
+    'storage-protection',
+    'items.some((pod) => protects(pod, claim))',
+    'false',
+  ),
+  controllerBug('bound-volume-is-unprotected', 'storage-protection', "volume.status.phase === 'Bound'", 'false'),
+  controllerBug('quota-is-never-lowered', 'resource-quota', 'settling.set(key, resourceVersion);', ''),
+  controllerBug('budget-ignores-its-minimum', 'disruption', 'Math.max(0, healthy - desired)', 'healthy'),
+  controllerBug('retry-starts-second-job', 'cron-job/sync', 'Math.floor(due / 60_000)', 'this.#parts.clock.now()'),
+  controllerBug('ttl-counts-milliseconds', 'ttl-after-finished', 'ttl * 1000', 'ttl'),
+];
+
 /** Each is modelled on a bug that Kubernetes has fixed. The numbers are those of github.com/kubernetes/kubernetes. */
 const upstream = [
   // Pull request 42097: nothing looked at a ReplicaSet again after minReadySeconds.
@@ -221,4 +268,4 @@ const elections: PlantedBug[] = [
   },
 ];
 
-export const PLANTED_BUGS = { classic, tuning, holdout, elections, controllers, upstream };
+export const PLANTED_BUGS = { classic, tuning, holdout, elections, controllers, lifecycle, rules, upstream };

@@ -4,7 +4,9 @@
 /** Scenarios in which the controllers once broke a rule of test/faults/controllers/rules/. */
 import { expect, test } from 'vitest';
 import { play } from '../../faults/controllers/run.js';
-import type { Action, Fault, Scenario, Workload } from '../../faults/controllers/scenario.js';
+import type { Scenario } from '../../faults/controllers/scenarios/scenario.js';
+import type { Action, Fault } from '../../faults/controllers/scenarios/steps.js';
+import type { Workload } from '../../faults/controllers/scenarios/workloads.js';
 import { describeFailure } from '../../faults/controllers/timeline.js';
 
 const step = (afterMs: number, action: Action, fault: Fault | null = null) => ({
@@ -19,6 +21,7 @@ async function expectRulesKept(kind: Workload['kind'], spec: object, more: Parti
     steps: [],
     forbidsPods: false,
     hasService: false,
+    restarts: false,
     slowMethod: null,
     fault: null,
     latencyMs: 2 as const,

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
-import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf } from '../objects.js';
+import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf, usesClaim } from '../objects.js';
 import type { Rule } from './rule.js';
 import { NOT_APPLICABLE, victimOf } from './rule.js';
 
@@ -22,6 +22,12 @@ function mayStay(dependent: KubeObject, history: History): boolean {
     [widget.uid, uidOf(dependent)].every((uid) => objects.map(uidOf).includes(uid));
   const hadFault = history.timeline.some((entry) => 'text' in entry && /crash|informer of widgets/.test(entry.text));
   return hadFault || !history.rests.some(hasBoth);
+}
+
+/** Whether the object is a claim or a volume that rightly outlasts its deletion. */
+function isInUse(object: KubeObject, history: History): boolean {
+  if (object.kind === 'PersistentVolume') return history.withUid(object.spec.claimRef?.uid) !== undefined;
+  return object.kind === 'PersistentVolumeClaim' && history.all('Pod').some((pod) => usesClaim(pod, object));
 }
 
 export const DELETION_RULES: Rule[] = [
@@ -63,18 +69,23 @@ export const DELETION_RULES: Rule[] = [
     },
   },
   {
-    says: 'A namespace is removed only when it is empty',
-    upstream: 'namespace/deletion: Delete and deleteAllContent',
-    kind: 'Namespace',
-    onWrite({ after, object: namespace }, history) {
-      if (after !== undefined) return NOT_APPLICABLE;
-      const left = history.all().find(({ metadata }) => metadata.namespace === nameOf(namespace));
+    says: 'Nothing outlives its namespace',
+    upstream: 'namespace: namespaceDeletionGracePeriod; namespace/deletion: Delete and deleteAllContent',
+    onWrite({ before, after, object }, history) {
+      const { namespace } = object.metadata;
+      if (before === undefined && namespace !== undefined) {
+        return !history.named('Namespace', namespace) && `${titleOf(object)} is created after ${namespace} is gone`;
+      }
+      if (object.kind !== 'Namespace' || after !== undefined) return NOT_APPLICABLE;
+      const left = history.all().find(({ metadata }) => metadata.namespace === nameOf(object));
       return left && `${titleOf(left)} is left`;
     },
   },
   {
-    says: 'Every deletion completes',
-    upstream: 'garbagecollector: removeFinalizer; namespace/deletion: finalizeNamespace; podgc: gc',
-    atEnd: (object) => isDeleting(object) && `${titleOf(object)} is still being deleted`,
+    says: 'Every deletion ends, except that of a claim or a volume in use',
+    upstream:
+      'garbagecollector: removeFinalizer; namespace/deletion: finalizeNamespace; podgc: gc; volume/pvcprotection: podIsShutDown',
+    atEnd: (object, history) =>
+      isDeleting(object) && !isInUse(object, history) && `${titleOf(object)} is still being deleted`,
   },
 ];

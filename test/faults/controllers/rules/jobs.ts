@@ -1,13 +1,23 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
-import { hasEnded, hasFinalizer, holds, isActive, isDeleting, isOwnedBy, titleOf, uidOf } from '../objects.js';
+import {
+  conditionOf,
+  hasEnded,
+  hasFinalizer,
+  holds,
+  isActive,
+  isDeleting,
+  isFinished,
+  isOwnedBy,
+  titleOf,
+  uidOf,
+} from '../objects.js';
 import type { Rule } from './rule.js';
-import { NOT_APPLICABLE, wrongStatus } from './rule.js';
+import { NOT_APPLICABLE, victimOf, wrongStatus } from './rule.js';
 
 const TRACKING = 'batch.kubernetes.io/job-tracking';
 const actor = 'job-controller';
 
-const isFinished = (job: KubeObject): boolean => holds(job, 'Complete') || holds(job, 'Failed');
 const isIndexed = (job: KubeObject): boolean => job.spec.completionMode === 'Indexed';
 const indexOf = (pod: KubeObject) => pod.metadata.annotations?.['batch.kubernetes.io/job-completion-index'];
 const uncounted = (job: KubeObject, how: string): string[] => job.status.uncountedTerminatedPods?.[how] ?? [];
@@ -133,6 +143,23 @@ export const JOB_RULES: Rule[] = [
       return (
         hasFinalizer(pod, TRACKING) && (job === undefined || isFinished(job)) && `${titleOf(pod)} has the finalizer`
       );
+    },
+  },
+  {
+    says: 'A finished Job is deleted when its TTL has passed, and no earlier',
+    upstream: 'ttlafterfinished: processJob and processTTL',
+    kind: 'Job',
+    actor: 'ttl-after-finished-controller',
+    onWrite(write) {
+      const job = victimOf(write);
+      if (job === undefined) return NOT_APPLICABLE;
+      const end = conditionOf(job, 'Complete') ?? conditionOf(job, 'Failed');
+      const isDue = Date.parse(end?.lastTransitionTime) + job.spec.ttlSecondsAfterFinished * 1000 <= Date.now();
+      return !isDue && `${titleOf(job)} is deleted too early`;
+    },
+    atEnd(job) {
+      if (job.spec.ttlSecondsAfterFinished === undefined) return NOT_APPLICABLE;
+      return isFinished(job) && `${titleOf(job)} is left`;
     },
   },
 ];

@@ -45,6 +45,9 @@ export const NODE_RULES: Rule[] = [
     atEnd(pod, history) {
       const { nodeName, nodeSelector } = pod.spec;
       if (nodeName !== undefined) return !history.named('Node', nodeName) && `${titleOf(pod)} is still on ${nodeName}`;
+      // Nothing creates the deleted claim of a StatefulSet's orphan again.
+      const claim = pod.spec.volumes?.[0].persistentVolumeClaim?.claimName;
+      if (claim && !history.named('PersistentVolumeClaim', claim) && !history.controllerOf(pod)) return NOT_APPLICABLE;
       // The orphan of a DaemonSet may wait for a node that is gone.
       return isActive(pod) && nodeSelector === undefined && `${titleOf(pod)} has no node`;
     },

@@ -7,12 +7,14 @@ import { newTokenKey } from '../../../../src/kube/apiserver/authn/index.js';
 import type { ApiResponse } from '../../../../src/kube/apiserver/http/exchange.js';
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
 import { usualRanges } from '../../../../src/kube/app/address-ranges.js';
+import { startRestoring } from '../../../../src/kube/app/bootstrap.js';
 import type { KubeOptions } from '../../../../src/kube/app/options.js';
 import { validity } from '../../../../src/kube/app/pki.js';
 import type { Site } from '../../../../src/kube/app/start-kube.js';
 import { openAccess, openApi } from '../../../../src/kube/app/start-kube.js';
 import { TimedClient } from '../../../../src/kube/app/timed-client.js';
 import type { Answer } from '../../../../src/kube/kit/http-response.js';
+import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';
 import type { EventLoop } from './event-loop.js';
 import type { MemoryStore } from './memory-store.js';
 
@@ -29,6 +31,10 @@ export interface Server {
   send(request: Request, watch?: { onLine(line: string): void; signal: AbortSignal }): Promise<Answer>;
   /** Returns who is writing now. Nearly all requests end in the turn in which they begin, so that is the latest open one. */
   writer(): string;
+  /** Stands for a validating webhook on the creates in namespaces. It returns a promise if the create has to wait. */
+  webhook: () => Promise<void> | undefined;
+  /** Stops the server with its own loops, and starts a new one on the same store. Requests wait meanwhile. */
+  restart(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -46,6 +52,39 @@ const SITE: Site = {
 };
 
 export async function startServer(loop: EventLoop, store: MemoryStore, log: Logger): Promise<Server> {
+  const writing = new Set<Request>();
+  const waitForWebhook = async (): Promise<void> => {
+    const request = [...writing].at(-1);
+    const wait = request && server.webhook();
+    if (request === undefined || wait === undefined) return;
+    writing.delete(request);
+    await wait;
+    writing.add(request);
+  };
+  let running = openServer(loop, store, log, waitForWebhook);
+  const server: Server = {
+    writer: () => [...writing].at(-1)?.actor ?? 'the API server',
+    webhook: () => undefined,
+    async send(request, watch) {
+      const response = new Response(watch?.onLine);
+      watch?.signal.addEventListener('abort', () => response.destroy());
+      const { api } = await running;
+      if (request.method !== 'GET') writing.add(request);
+      await api.handle(incoming(request), response, ADMIN);
+      writing.delete(request);
+      return { status: response.statusCode, body: response.body, retryAfterMs: undefined };
+    },
+    async restart() {
+      running = server.stop().then(() => openServer(loop, store, log, waitForWebhook));
+      await running;
+    },
+    stop: async () => (await running).stop(),
+  };
+  await running;
+  return server;
+}
+
+async function openServer(loop: EventLoop, store: MemoryStore, log: Logger, waitForWebhook: () => Promise<void>) {
   // The store never fails, so the long timers of its client, for timeouts and probes, never fire.
   const timers = {
     set: (ms: number, fire: () => void) => ms < 100 && loop.set(ms, fire),
@@ -58,18 +97,15 @@ export async function startServer(loop: EventLoop, store: MemoryStore, log: Logg
   const closers: (() => unknown)[] = [() => registry.stop(), () => client.close()];
   const onClose = (close: () => unknown) => void closers.unshift(close);
   const access = await openAccess(options, registry, SITE, onClose);
-  const { server } = await openApi(options, { client, registry }, SITE, access, [], onClose);
-  const writing = new Set<Request>();
+  const validate = access.admission.validate.bind(access.admission);
+  access.admission.validate = async (request) => {
+    if (request.operation === 'CREATE' && request.kind.namespaced) await waitForWebhook();
+    return validate(request);
+  };
+  const { server, builtIns } = await openApi(options, { client, registry }, SITE, access, [], onClose);
+  onClose(startRestoring(builtIns, REAL_CLOCK, log));
   return {
-    writer: () => [...writing].at(-1)?.actor ?? 'the API server',
-    async send(request, watch) {
-      const response = new Response(watch?.onLine);
-      watch?.signal.addEventListener('abort', () => response.destroy());
-      if (request.method !== 'GET') writing.add(request);
-      await server.handle(incoming(request), response, ADMIN);
-      writing.delete(request);
-      return { status: response.statusCode, body: response.body, retryAfterMs: undefined };
-    },
+    api: server,
     async stop() {
       for (const close of closers) await close();
     },

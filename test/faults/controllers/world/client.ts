@@ -12,8 +12,8 @@ export interface Link {
 }
 
 /** Discovery shows only what scenarios can create. Otherwise the garbage collector would start 60 informers in each run. */
-const GROUPS = /^(apps|batch|discovery.k8s.io|example.com)$/;
-const UNUSED = /^(events|limitranges|podtemplates|resourcequotas|secrets|cronjobs|replicationcontrollers)$/;
+const GROUPS = /^(apps|batch|policy|discovery.k8s.io|example.com)$/;
+const UNUSED = /^(events|limitranges|podtemplates|secrets|replicationcontrollers)$/;
 
 export function clientOf(link: Link, actor: string): ApiClient {
   const transport = {
@@ -38,9 +38,14 @@ export function clientOf(link: Link, actor: string): ApiClient {
   };
 }
 
+export function pluralOf(kind: string): string {
+  if (kind === 'Endpoints') return 'endpoints';
+  return kind.toLowerCase() + (kind.endsWith('s') ? 'es' : 's');
+}
+
 export function resourceOf(client: ApiClient, { apiVersion, kind }: KubeObject): ResourceClient {
   const [version, group = ''] = apiVersion.split('/').reverse();
-  return client.resource({ group, version: version!, plural: `${kind.toLowerCase()}s` });
+  return client.resource({ group, version: version!, plural: pluralOf(kind) });
 }
 
 export function create(client: ApiClient, object: KubeObject): Promise<KubeObject> {

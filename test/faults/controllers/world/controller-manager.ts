@@ -6,8 +6,10 @@ import type { Network } from './network.js';
 
 const CONTROLLERS = [
   ...['deployment', 'replicaset', 'statefulset', 'daemonset', 'job', 'endpoints', 'endpointslice'],
-  ...['scheduler', 'garbage-collector', 'namespace', 'serviceaccount'],
+  ...['scheduler', 'garbage-collector', 'namespace', 'serviceaccount', 'root-ca-certificate-publisher'],
   ...['node-lifecycle', 'taint-eviction', 'pod-garbage-collector'],
+  ...['persistentvolume-binder', 'persistentvolume-protection', 'persistentvolumeclaim-protection', 'ephemeral-volume'],
+  ...['resourcequota', 'disruption', 'cronjob', 'ttl-after-finished'],
 ];
 const RESTART_MS = 2000;
 /** Events would double the writes of a run, and no controller reads them. */

@@ -55,12 +55,16 @@ export class MemoryStore implements Dialer {
   }
 
   #range(request: wire.RangeRequest): wire.RangeResponse {
-    const rows = new Map<string, KeyValue>();
-    for (const event of this.events.slice(0, request.revision || undefined)) {
-      if (covers(request, event.kv!.key)) applyTo(rows, event);
-    }
-    const kvs = [...rows.keys()].sort().map((key) => rows.get(key)!);
+    const rows = request.revision ? this.#rowsAt(request.revision) : this.#rows;
+    const keys = [...rows.keys()].filter((key) => covers(request, key));
+    const kvs = keys.sort().map((key) => rows.get(key)!);
     return { header: this.#header, kvs, more: false, count: kvs.length };
+  }
+
+  #rowsAt(revision: number): Map<string, KeyValue> {
+    const rows = new Map<string, KeyValue>();
+    for (const event of this.events.slice(0, revision)) applyTo(rows, event);
+    return rows;
   }
 
   #apply(op: RequestOp): ResponseOp {

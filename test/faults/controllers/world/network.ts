@@ -19,6 +19,8 @@ const EXPIRED = JSON.stringify({ type: 'ERROR', object: { code: 410, message: 't
 /** The API server passes a write on to its watches in less time than this. */
 const REST_MS = 1;
 const SLOW_MS = 2000;
+/** Kubernetes waits 5 s before it empties a namespace, so a create that waits longer may outlive its namespace there too. */
+const SLOW_ADMISSION_MS = 4000;
 
 /**
  * A controller that has not seen its object's deletion creates pods as fast as the garbage collector deletes them.
@@ -44,6 +46,7 @@ export class Network {
   readonly #expired = new Set<string>();
   /** By controller or HTTP method. */
   readonly #slowUntilMs = new Map<string, number>();
+  #slowAdmissionUntilMs = 0;
   #underWay = 0;
   #restTimer: unknown;
 
@@ -52,6 +55,7 @@ export class Network {
     this.#server = server;
     this.#history = history;
     this.#latencyMs = latencyMs;
+    server.webhook = () => this.#admit();
   }
 
   /** Holds the events of a resource back. If they are lost, its informer has to list again afterwards. */
@@ -64,7 +68,13 @@ export class Network {
     this.#slowUntilMs.set(actorOrMethod, this.#loop.now + forMs);
   }
 
+  /** Delays the creates of all clients inside the API server, after it has checked their namespace. */
+  slowDownAdmission(forMs: number): void {
+    this.#slowAdmissionUntilMs = this.#loop.now + forMs;
+  }
+
   heal(): void {
+    this.#slowAdmissionUntilMs = 0;
     this.#slowUntilMs.clear();
     this.writeFaults = [];
     this.#stalls.clear();
@@ -95,6 +105,14 @@ export class Network {
       },
       watch: (request, onLine, signal) => this.#watch(request, onLine, signal),
     };
+  }
+
+  #admit(): Promise<void> | undefined {
+    if (this.#loop.now >= this.#slowAdmissionUntilMs) return undefined;
+    this.struck++;
+    // The create may outlast a crash of its sender, whose successor does not expect the object.
+    this.#history.disturb();
+    return new Promise((resolve) => this.delay(this.#loop.rng.between(0, SLOW_ADMISSION_MS), resolve));
   }
 
   #slownessMs({ actor, method, path }: Request): number {

@@ -43,7 +43,14 @@ export async function startWorld(loop: EventLoop, { earlier, latencyMs, hasHeart
   const network = new Network(loop, server, history, latencyMs);
   history.timeline.length = 0;
   isStarted = true;
-  const stopControllers = startControllerManager(network, log, hasHeartbeats ? HEARTBEAT_MS + 5000 : Infinity);
+  const startControllers = () => startControllerManager(network, log, hasHeartbeats ? HEARTBEAT_MS + 5000 : Infinity);
+  let stopManager = startControllers();
+  const stopControllers = (): void => stopManager();
+  const restart = async (): Promise<void> => {
+    stopControllers();
+    await server.restart();
+    stopManager = startControllers();
+  };
   const heartbeats = hasHeartbeats ? setInterval(() => kubelets.sendHeartbeats(), HEARTBEAT_MS) : undefined;
   const stop = async (): Promise<void> => {
     isStarted = false;
@@ -52,7 +59,7 @@ export async function startWorld(loop: EventLoop, { earlier, latencyMs, hasHeart
     stopControllers();
     await server.stop();
   };
-  return { loop, store, history, network, kubelets, user: clientOf(server, USER), stopControllers, stop };
+  return { loop, store, history, network, kubelets, user: clientOf(server, USER), stopControllers, restart, stop };
 }
 
 /** Whether a controller of a workload may rightly break its limits because it has not seen this write yet. */
