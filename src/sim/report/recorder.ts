@@ -16,7 +16,7 @@ export class Recorder {
   readonly #calls: ClientCall[] = [];
   readonly #faults: FaultSpan[] = [];
   readonly #current = new Map<string, { span: MemberSpan; member: Member | null }>();
-  readonly #writes = new AppliedWrites(() => this.nowMs);
+  readonly #writes = new AppliedWrites();
   readonly #observed = new WeakSet<Member>();
 
   constructor(cluster: SimCluster) {
@@ -77,8 +77,7 @@ export class Recorder {
       close: () => inner.close(),
       unary(path, request, options, done) {
         const { call: recorded, end } = begin(path, request);
-        writes.noteSent(recorded, path, request);
-        const call = inner.unary(path, request, options, (status, reply) => {
+        const call = inner.unary(path, request, writes.follow(recorded, options), (status, reply) => {
           if (reply !== null) end('ok', replyText(path, reply), decodeReply(path, reply)?.header?.revision);
           else if (status.sent && INDEFINITE.includes(status.code))
             end('unknown', `outcome unknown: ${status.message}`);

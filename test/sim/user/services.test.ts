@@ -332,6 +332,26 @@ describe('the explanation', () => {
     expect(text).not.toMatch(/renew|KeepAlive/);
   });
 
+  test('gives each attempt of a write its own effect, although their requests are equal', async () => {
+    const program = async (sim: Simulation) => {
+      await sim.client.put('count', '0');
+      await sim.process('a', async ({ client }) => {
+        const add = () => client.json<number>().update('count', (count) => count! + 1);
+        await add().catch(add);
+      });
+      throw new Error(`the count is ${await sim.client.json().get('count')}`);
+    };
+    const faults = [{ kind: 'pause', method: 'Txn', call: 1, forMs: 35_000 }] as const;
+    let doubled = 0;
+    for (let seed = 0; seed < 12; seed++) {
+      const text = await messageOf(simulate(program, { seed, faults }));
+      if (!text.includes('the count is 2')) continue;
+      doubled++;
+      expect(text).toMatch(/outcome unknown.*it was applied at revision 3$/m);
+    }
+    expect(doubled).toBeGreaterThan(0);
+  });
+
   test('names the faults of a failure that does not replay', async () => {
     let hasFailed = false;
     const program = (sim: Simulation) =>

@@ -91,11 +91,11 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const lifecycle = makeLifecycle(base, requests, control, timed, loop);
   const counting = makeCounterSources(base, replication, requests, control, timed, loop);
 
-  const { applier, installer, leadership } = loop;
+  const { applier, slowApplies, installer, leadership } = loop;
   const { agreement, gate, authCalls, proposer, reads, calls, deadlines, leases, traffic } = requests;
   const { changes, versions, placement, jobs, quarantine } = control;
   const member: Member = new Member(
-    { ...opened, applier, installer, leadership, agreement },
+    { ...opened, proposals: replication.proposals, applier, slowApplies, installer, leadership, agreement },
     {
       log: base.log,
       // As in etcd, the IDs of leases follow the clock.

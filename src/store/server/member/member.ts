@@ -43,6 +43,7 @@ import type { MemberMetrics } from '../metrics.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
 import type { Placement } from '../replication/placement/placement.js';
+import type { Proposals } from '../replication/proposals.js';
 import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
 import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
@@ -62,6 +63,7 @@ import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
 import type { Quota } from '../state/quota.js';
 import { GRANT_COST, putCost, txnCost } from '../state/quota.js';
+import type { SlowApplies } from '../state/slow-applies.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { CounterSources } from './read-metrics.js';
 import { readMemberMetrics } from './read-metrics.js';
@@ -92,7 +94,9 @@ export interface MemberServices {
 
 /** Parts that the simulator and `keel try` watch. Read only. */
 export interface MemberInside extends MemberParts {
+  readonly proposals: Proposals;
   readonly applier: Applier;
+  readonly slowApplies: SlowApplies;
   readonly installer: SnapshotInstaller;
   readonly leadership: Leadership;
   readonly agreement: Agreement;
