@@ -34,6 +34,7 @@ const SERVICE_LIBRARIES = [
   'reflect-metadata@0.2.2',
   'rxjs@7.8.2',
   'pino@10.4.0',
+  'p-queue@9.3.5',
   'msw@3.0.13',
   'msw-2@npm:msw@2.15.0',
   'undici@7.30.5',

@@ -1,15 +1,17 @@
-/** Tests ordinary services in keel/sim: each broken twin must be found and must replay, and each correct twin must pass. */
+/** Tests ordinary services in keel/sim: each broken twin must be found or warned of, and each correct twin must pass without a warning. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Sim from '../../src/sim/index.js';
+import { earlyHeal, priceCache, queueInModule } from '../sim/support/corpus/long-running.js';
 import type { Program, Twins } from '../sim/support/corpus/parts.js';
 import { JOBS } from '../sim/support/corpus/parts.js';
 import { expressSignUp, fastifyPoints } from '../sim/support/corpus/web-services.js';
 import { archiver, mockAgent, msw, nestPayments, stub } from '../sim/support/corpus/workers.js';
-import { findProgram } from '../support/programs/binaries.js';
+import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- sim-corpus [--seeds N] [--runs N] [--only TEXT] [--release VERSION]
@@ -26,9 +28,14 @@ const CORPUS: Record<string, Program> = {
   'NestJS with a stub for fetch': nestPayments(stub),
   'NestJS with MockAgent': nestPayments(mockAgent),
   'an archiver with import(), gzip and crypto.subtle': archiver,
+  'a lock whose test heals early': earlyHeal,
+  'p-queue in a module': queueInModule,
+  'a read-only service that exits until its configuration arrives': priceCache,
   // With msw 3 the heap grows by a megabyte in each run, which would slow down the programs after it.
   'NestJS with msw': nestPayments(msw),
 };
+
+const POLLS = "Vitest's expect.poll and vi.waitFor";
 
 const text = { type: 'string' } as const;
 const {
@@ -47,13 +54,19 @@ function simulatorOf(version: string): string {
   return new URL('../sim/index.js', pathToFileURL(realpathSync(keel))).href;
 }
 
+const warnings: string[] = [];
+console.warn = (warning: string) =>
+  warning.startsWith('keel/sim: ') ? warnings.push(warning) : console.error(warning);
+
 async function passCorrectTwin({ run }: Twins): Promise<string> {
   assert.equal((await simulate((sim) => run(sim, true))).value, JOBS, 'the run without faults has left jobs undone');
   let jobs = 0;
+  warnings.length = 0;
   const { faults } = await checkUnderFaults(async (sim) => (jobs += await run(sim, true)), {
     seed: 1,
     runs: Number(runs),
   });
+  assert.deepEqual(warnings, [], `the correct twin got a warning: ${warnings[0]}`);
   return `the correct twin passed ${runs} runs with ${faults} faults and ${jobs} jobs`;
 }
 
@@ -77,10 +90,41 @@ async function findBrokenTwin({ run }: Twins): Promise<string> {
   return summary;
 }
 
+/** Each search gets a new program, since the search before it may have jammed the module. */
+async function warnOfBrokenTwin(newTwins: () => Twins): Promise<string> {
+  let [warned, failed] = [0, 0];
+  for (let seed = 1; seed <= Number(seeds); seed++) {
+    const { run, warning } = newTwins();
+    warnings.length = 0;
+    const failure = await checkUnderFaults((sim) => run(sim, false), { seed }).then(
+      () => null,
+      (error: Error) => error,
+    );
+    if (failure !== null && !(failure.cause instanceof assert.AssertionError)) throw failure;
+    if (failure === null) assert.match(warnings.join('\n'), warning!, `seed ${seed} passes without its warning`);
+    if (failure === null) warned++;
+    else failed++;
+  }
+  return `the broken twin got its warning for ${warned} of ${seeds} seeds, and was found for ${failed}`;
+}
+
+/** These helpers work only inside a test of Vitest. */
+function passPolls(): string {
+  const args = [join(REPO_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', 'test/sim/user/polls.test.ts'];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: REPO_ROOT, encoding: 'utf8' });
+  if (status === 0) return 'the correct tests passed';
+  process.exitCode = 1;
+  return `FAILED: ${stdout}${stderr}`;
+}
+
+if (release === undefined && POLLS.includes(only)) console.log(`${POLLS}: ${passPolls()}`);
 const root = mkdtempSync(join(tmpdir(), 'keel-corpus-'));
 for (const [name, program] of Object.entries(CORPUS).filter(([name]) => name.includes(only))) {
-  const twins = program(mkdtempSync(join(root, 'program-')));
-  for (const check of release === undefined ? [passCorrectTwin, findBrokenTwin] : [passCorrectTwin]) {
+  const newTwins = () => program(mkdtempSync(join(root, 'program-')));
+  const twins = newTwins();
+  if (release === '0.9.0' && twins.callsExit) continue;
+  const checkBrokenTwin = twins.warning ? () => warnOfBrokenTwin(newTwins) : findBrokenTwin;
+  for (const check of release === undefined ? [passCorrectTwin, checkBrokenTwin] : [passCorrectTwin]) {
     const before = process.cpuUsage();
     const outcome = await check(twins).catch(({ message }: Error) => {
       if (release !== undefined) return `${release} fails the correct twin: ${message.split('\n')[0]}`;

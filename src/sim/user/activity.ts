@@ -4,6 +4,7 @@ import { decodeReply, decodeRequest, methodOf } from '../report/wire-words.js';
 import type { ProcessCoverage } from './api.js';
 
 const EXITS_OF_A_LOOP = 3;
+const RECOVERY_MARGIN_MS = 1000;
 const WRITES: Readonly<Record<string, number>> = {
   Put: wire.OpKind.PUT,
   DeleteRange: wire.OpKind.DELETE_RANGE,
@@ -22,21 +23,49 @@ export class Activity implements ProcessCoverage {
   readonly exits: string[] = [];
   /** Its `process.exitCode` when its function returned. */
   exitCode = 0;
-  /** Whether a call of an exposed function has succeeded, and the error of the last call that has not. */
-  hasServed = false;
+  /** Whether its last start has kept running, after earlier starts have exited with an error. */
+  hasRecovered = false;
+  /** The calls of its exposed functions that have succeeded, and the error of the last call that has not. */
+  served = 0;
   callError: string | undefined;
-  #hasWrittenAfterExit = false;
+  #writes = 0;
+  #workAtFirstExit = 0;
+  #startedMs = 0;
+  /** The longest time from a start to an exit with an error. */
+  #longestLifeMs = 0;
   readonly #leasedKeys = new Set<string>();
 
+  /** Its writes and the calls that it has served. Only a run without faults counts the writes, since that costs CPU time. */
+  get work(): number {
+    return this.#writes + this.served;
+  }
+
   get isInCrashLoop(): boolean {
-    return this.exits.length >= EXITS_OF_A_LOOP && !this.#hasWrittenAfterExit;
+    return this.exits.length >= EXITS_OF_A_LOOP && this.work === this.#workAtFirstExit && !this.hasRecovered;
+  }
+
+  /** The time until which its last start must run to count as recovered. It is undefined if no start has exited, or if the last one has. */
+  get recoversAtMs(): number | undefined {
+    if (this.exits.length === 0 || this.exits.length === this.starts) return undefined;
+    return this.#startedMs + 2 * this.#longestLifeMs + RECOVERY_MARGIN_MS;
+  }
+
+  noteStart(nowMs: number): void {
+    this.starts++;
+    this.#startedMs = nowMs;
+  }
+
+  noteExit(text: string, nowMs: number): void {
+    if (this.exits.length === 0) this.#workAtFirstExit = this.work;
+    this.exits.push(text);
+    this.#longestLifeMs = Math.max(this.#longestLifeMs, nowMs - this.#startedMs);
   }
 
   noteResponse(path: string, request: Buffer, response: Buffer): void {
     const kind = WRITES[methodOf(path)];
-    if (kind === undefined || this.exits.length === 0) return;
+    if (kind === undefined) return;
     const op = { kind, request: decodeRequest(path, request) } as wire.RequestOp;
-    this.#hasWrittenAfterExit ||= this.#hasWritten(op, decodeReply(path, response));
+    if (this.#hasWritten(op, decodeReply(path, response))) this.#writes++;
   }
 
   /** The keys of locks and registrations have a lease, and do not count. */
@@ -44,14 +73,13 @@ export class Activity implements ProcessCoverage {
     switch (kind) {
       case wire.OpKind.PUT:
         if (request.lease !== 0n) this.#leasedKeys.add(request.key);
-        return request.lease === 0n && !CLAIM.test(request.value.toString());
+        return request.lease === 0n && !request.ignoreLease && !CLAIM.test(request.value.toString());
       case wire.OpKind.DELETE_RANGE:
         return (response as wire.DeleteRangeResponse).deleted > 0 && !this.#leasedKeys.has(request.key);
       case wire.OpKind.TXN: {
         const { succeeded, responses } = response as wire.TxnResponse;
-        return (succeeded ? request.success : request.failure).some((op, i) =>
-          this.#hasWritten(op, responses[i]!.response),
-        );
+        const ops = succeeded ? request.success : request.failure;
+        return ops.filter((op, i) => this.#hasWritten(op, responses[i]!.response)).length > 0;
       }
       default:
         return false;
@@ -62,7 +90,7 @@ export class Activity implements ProcessCoverage {
 export type Activities = ReadonlyMap<string, Activity>;
 
 function loopText({ exits }: Activity): string {
-  return `${exits.at(-1)}. It has exited ${exits.length} times without any fault, and has written nothing but locks and leased keys after its first exit`;
+  return `${exits.at(-1)}. It has exited ${exits.length} times without any fault, and after its first exit it has served no call and written only locks and leased keys`;
 }
 
 /** Returns a sentence for each process that is in a crash loop. */
@@ -80,8 +108,35 @@ export function coverageOf(runs: readonly Activities[]): Record<string, ProcessC
   return Object.fromEntries(sums);
 }
 
-/** Returns at most one warning for each process of the run without faults. */
-export function warningsOf(calm: Activities, coverage: Record<string, ProcessCoverage>): string[] {
+/** The run without faults, which a search makes first and repeats last. */
+export interface CalmRun {
+  readonly activities: Activities;
+  readonly dependsOnRealTime: boolean;
+}
+
+export function warningsOf(first: CalmRun, repeat: CalmRun, coverage: Record<string, ProcessCoverage>): string[] {
+  const [before, after] = [workOf(first), workOf(repeat)];
+  // Real waits give each run another length, so only a repeat without any work shows that something has changed.
+  const hasDropped = first.dependsOnRealTime ? before > 0 && after === 0 : after < before / 2;
+  const slowed = [...first.activities].flatMap(([name, { work }]) =>
+    hasDropped && (repeat.activities.get(name)?.work ?? 0) < work ? name : [],
+  );
+  const others = new Map([...first.activities].filter(([name]) => !slowed.includes(name)));
+  const warnings = processWarnings(others, coverage);
+  if (!hasDropped) return warnings;
+  return [
+    `${slowed.join(', ')} did less work when the search repeated its first run at its end: the writes and served calls of all processes fell from ${before} to ${after}. ` +
+      "State may have survived outside the test's function, such as a queue or a flag in a module, so later runs may have tested little. Make all state inside the test's function",
+    ...warnings,
+  ];
+}
+
+function workOf({ activities }: CalmRun): number {
+  return [...activities.values()].reduce((sum, { work }) => sum + work, 0);
+}
+
+/** Returns at most one warning for each process. */
+function processWarnings(calm: Activities, coverage: Record<string, ProcessCoverage>): string[] {
   return [...calm].flatMap(([name, activity]) => {
     const doubt = doubtAbout(name, activity);
     if (doubt !== undefined) return `${doubt}, so its work may be untested`;
@@ -96,11 +151,11 @@ export function warningsOf(calm: Activities, coverage: Record<string, ProcessCov
 
 /** Says what has gone wrong for a process in the run without faults, if anything. */
 function doubtAbout(name: string, activity: Activity): string | undefined {
-  const { isInCrashLoop, exits, exitCode, hasServed, callError } = activity;
+  const { isInCrashLoop, exits, hasRecovered, exitCode, served, callError } = activity;
   if (isInCrashLoop) return loopText(activity);
-  if (exits.length > 0) return `${exits[0]} without any fault`;
+  if (exits.length > 0 && !hasRecovered) return `${exits[0]} without any fault`;
   if (exitCode !== 0) return `${name} has ended with process.exitCode ${exitCode} without any fault`;
-  return hasServed || callError === undefined
+  return served > 0 || callError === undefined
     ? undefined
     : `every call of ${name} has failed without any fault (${callError})`;
 }

@@ -6,6 +6,7 @@ import { coverageOf, warningsOf } from './activity.js';
 import type { Fault, FaultKind, ProcessCoverage, Schedule, Simulation } from './api.js';
 import { explained, notReplayed } from './failure.js';
 import { withVirtualGlobals } from './globals.js';
+import { earlyHealWarnings, expiredLeasesOf } from './lease-coverage.js';
 import type { Outcome, RunOptions, Test } from './run.js';
 import { runOnce } from './run.js';
 import type { Target, Waits } from './schedules.js';
@@ -13,7 +14,7 @@ import { checkedKinds, checkSchedule, FAULT_KINDS, mustBeWhole, schedulesFor } f
 
 /** Options of `checkUnderFaults`. */
 export interface CheckOptions {
-  /** The number of runs, of which the first has no faults. The default is 100. */
+  /** The number of runs, of which the first has no faults. A search that passes repeats the first run once more. The default is 100. */
   readonly runs?: number | undefined;
   /** The same seed makes the same search. By default each search has a new one. */
   readonly seed?: number | undefined;
@@ -36,6 +37,8 @@ export interface CheckResult {
   readonly faultsByKind: Readonly<Record<FaultKind, number>>;
   /** What each process has done, by its name. */
   readonly processes: Readonly<Record<string, ProcessCoverage>>;
+  /** For each TTL in seconds that a process has renewed, the number of leases that expired while their process was paused or cut off. */
+  readonly expiredLeases: Readonly<Record<number, number>>;
 }
 
 const TIME_LIMIT_MS = 300_000;
@@ -86,10 +89,10 @@ export async function checkUnderFaults(
   const property: Test = async (sim) => {
     if ((await test(sim)) === false) throw new Error('the test has returned false');
   };
-  const passed =
+  const { passed, repeat } =
     replay === undefined
       ? await withVirtualGlobals(() => search(property, { ...limits, runs, seed, kinds }))
-      : [await runSchedule(property, replay, limits)];
+      : { passed: [await runSchedule(property, replay, limits)], repeat: undefined };
   const struck = passed.flatMap((run) => run.struck.map(({ fault }) => fault.kind));
   if (struck.length === 0 && replay?.faults.length !== 0) {
     const advice =
@@ -101,9 +104,11 @@ export async function checkUnderFaults(
   const counts = FAULT_KINDS.map((kind) => [kind, struck.filter((one) => one === kind).length]);
   const tried = replay === undefined ? { seed, runs } : { seed: replay.seed ?? 0, runs: 1 };
   const processes = coverageOf(passed.map(({ activities }) => activities));
-  if (replay === undefined)
-    for (const warning of warningsOf(passed[0]!.activities, processes)) console.warn(`keel/sim: ${warning}`);
-  return { ...tried, faults: struck.length, faultsByKind: Object.fromEntries(counts), processes };
+  const leases = passed.map((run) => run.leases);
+  const warnings = repeat ? [...warningsOf(passed[0]!, repeat, processes), ...earlyHealWarnings(leases)] : [];
+  for (const warning of warnings) console.warn(`keel/sim: ${warning}`);
+  const faultsByKind = Object.fromEntries(counts);
+  return { ...tried, faults: struck.length, faultsByKind, processes, expiredLeases: expiredLeasesOf(leases) };
 }
 
 function limitsOf({ timeLimitMs = TIME_LIMIT_MS, allowRealWaits = false }: CheckOptions): RunOptions {
@@ -125,10 +130,10 @@ interface Finding {
   readonly outcome: Outcome;
 }
 
-type Passed = Pick<Outcome, 'struck' | 'activities'>;
+type Passed = Pick<Outcome, 'struck' | 'activities' | 'leases' | 'dependsOnRealTime'>;
 
-/** Returns all runs, of which the first has no faults. */
-async function search(test: Test, options: Search): Promise<Passed[]> {
+/** Returns all runs, of which the first has no faults, and a repeat of that first run, which shows whether state has survived the runs. */
+async function search(test: Test, options: Search): Promise<{ passed: Passed[]; repeat?: Passed }> {
   const { runs, seed, kinds } = options;
   const calm: Schedule = { seed, faults: [] };
   const first = await runOnce(test, calm, options);
@@ -137,7 +142,7 @@ async function search(test: Test, options: Search): Promise<Passed[]> {
     const outcome = first.hasFailedByRealWait ? first : await runOnce(test, calm, options);
     throw await confirmed(test, { schedule: calm, error: first.result.error, outcome }, options);
   }
-  if (first.targets.length === 0) return [];
+  if (first.targets.length === 0) return { passed: [] };
 
   const passed: Passed[] = [first];
   // Later runs add the calls and waits that the program makes only after a fault.
@@ -155,7 +160,8 @@ async function search(test: Test, options: Search): Promise<Passed[]> {
       if ('error' in (await runOnce(test, calm, options)).result) throw notReplayed(error, schedule, outcome);
       throw await confirmed(test, await shrink(test, { schedule, error, outcome }, options), options);
     }
-    passed.push({ struck: outcome.struck, activities: outcome.activities });
+    const { struck, activities, leases, dependsOnRealTime } = outcome;
+    passed.push({ struck, activities, leases, dependsOnRealTime });
     const isKnown = ({ process, method }: Target) =>
       targets.some((one) => one.process === process && one.method === method);
     targets.push(
@@ -167,7 +173,8 @@ async function search(test: Test, options: Search): Promise<Passed[]> {
       first.names.includes(process!) && !waits.some((known) => known.group === group);
     waits.push(...outcome.waits.filter(isNew));
   }
-  return passed;
+  // Only the work of the repeat counts, and not its result: a correct service may seed its defaults only once.
+  return { passed, repeat: await runOnce(test, calm, options) };
 }
 
 /** Tries each fault alone, and then removes faults one by one, until the failure needs all that are left. */

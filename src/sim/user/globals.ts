@@ -37,7 +37,11 @@ const SCHEDULER: Record<string, Virtual> = {
   yield: ({ waits }) => wait(waits, IMMEDIATE_MS),
 };
 
-/** Makes the virtual form of a function of node:crypto. Its synchronous form checks the arguments, and a callback is optional. */
+/**
+ * Makes a seeded replacement for a random function of node:crypto. If the caller passes a callback, the result goes to that callback.
+ * @param sync Node's synchronous function, which is called first so that invalid arguments throw Node's own errors
+ * @param draw returns the seeded result, which replaces the result of `sync`
+ */
 function random(
   sync: (...args: never[]) => unknown,
   draw: (caller: SimProcess, args: Parameters<Virtual>[1], realResult: never) => unknown,

@@ -65,7 +65,7 @@ export function exposeIn(process: SimProcess, exposed: Exposed): ProcessContext[
       const result = service.start(async () => await handler(...(args as never)));
       const { activity } = service;
       result.then(
-        () => (activity.hasServed = true),
+        () => service.life.alive && activity.served++,
         (error) => (activity.callError = error?.message ?? inspect(error)),
       );
       // `process.exit` throws, and a framework would make a response of that.

@@ -8,13 +8,14 @@ import type { Fault, FaultKind } from './api.js';
 import type { Message } from './call-tap.js';
 import { CallTap } from './call-tap.js';
 import { EFFECTS } from './effects.js';
+import { EXPIRY_MARGIN_MS, LeaseCoverage } from './lease-coverage.js';
 import type { Counter, Target, Waits } from './schedules.js';
 import type { SimProcess } from './sim-process.js';
 import { RESTART_MS, visitor, wireKey } from './sim-process.js';
 import { isInUserCode } from './user-line.js';
 
 /** By default a fault outlasts the client's timeout of 10 s, and by this margin each lease of up to two minutes. */
-const LONG_MS = { min: 11_000, margin: 3000, ttlMax: 120_000 };
+const LONG_MS = { min: 11_000, margin: EXPIRY_MARGIN_MS, ttlMax: 120_000 };
 /** These faults lose the answer that is on its way. */
 const LOSE_ANSWER: readonly FaultKind[] = ['cut', 'disconnect', 'member-crash'];
 
@@ -44,6 +45,8 @@ interface Wait {
 /** Counts the calls and the waits of the processes, and strikes with the faults of a schedule when their turn or their time has come. */
 export class Injector {
   readonly struck: Struck[] = [];
+  readonly leases: LeaseCoverage;
+  readonly #isCalm: boolean;
   readonly #stage: ClientStage;
   readonly #operator: KeelClient;
   /** Maps each fault that still waits to the number of calls or waits that it has counted. */
@@ -61,6 +64,8 @@ export class Injector {
 
   constructor(stage: ClientStage, faults: readonly Fault[], operator: KeelClient) {
     this.#stage = stage;
+    this.leases = new LeaseCoverage(stage);
+    this.#isCalm = faults.length === 0;
     this.#operator = operator;
     this.#waiting = new Map(faults.map((fault) => [fault, 0]));
   }
@@ -99,6 +104,7 @@ export class Injector {
         if (isProbe(message)) return;
         victim.activity.requests++;
         this.#noteLease(name, message);
+        this.leases.noteRequest(message.path, message.request!);
         const faults = this.#due(name, 'before-request', message);
         const crash = this.#lateCrashes.get(victim);
         if (crash !== undefined && mayCrash(victim, message)) faults.push(crash);
@@ -106,7 +112,8 @@ export class Injector {
       },
       onAnswer: (message, body, deliver) => {
         if (isProbe(message)) return life.runFirst(deliver);
-        if (message.request && body) victim.activity.noteResponse(message.path, message.request, body);
+        if (body) this.leases.noteResponse(victim, message.path, body);
+        if (body && message.request && this.#isCalm) victim.activity.noteResponse(message.path, message.request, body);
         this.#countAnswer(name, methodOf(message.path));
         const faults = this.#due(name, 'before-answer', message);
         for (const fault of faults) this.#strike(fault, victim, message);
@@ -193,6 +200,7 @@ export class Injector {
       const text = effect + duration + placeText(victim, kind === 'compact' ? null : point, at);
       this.struck.push({ fault, process: name, text, startMs: stage.now(), endMs: stage.now() + lastsMs, request });
       victim.activity.faults++;
+      if (kind === 'pause' || kind === 'cut') this.leases.noteAbsence(victim, lastsMs);
       stage.recorder?.fault(text, lastsMs);
     };
     const strike = { stage, victim, member, forMs, operator: this.#operator, struck };

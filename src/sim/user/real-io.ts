@@ -9,7 +9,7 @@ import type { RealWait } from './real-waits.js';
 import { adoptLocalLookUp, adoptResource } from './real-work.js';
 import type { SimProcess } from './sim-process.js';
 import { currentProcess } from './sim-process.js';
-import { isCalledByNode, isInNewPromise, userLine } from './user-line.js';
+import { isCalledByNode, isCalledByVitest, isInNewPromise, userLine } from './user-line.js';
 
 /** The types of Node's async resources for sockets, look-ups, child processes and threads. */
 const REAL = /^(TCPCONNECT|TCPSERVER|UDP|PIPECONNECT|GETADDRINFO|PROCESS|WORKER)/;
@@ -65,6 +65,8 @@ function noteTimer(caller: SimProcess, timer: RealTimer): void {
   if (isCalledByNode()) return;
   const isTest = caller.supervisor === null;
   if (isTest && !isInNewPromise()) return;
+  // Vitest polls with timers that it has copied, and they belong to no handler of a service.
+  if (isTest && isCalledByVitest()) return void wakers.set(timer, () => (caller.hasSleptInRealTime = true));
   const isRunning = () => timer.hasRef() && !timer._destroyed;
   let wasOverdue = false;
   caller.timers.set(timer._idleTimeout, () => (wasOverdue = isRunning()));
@@ -75,7 +77,11 @@ function noteTimer(caller: SimProcess, timer: RealTimer): void {
     isPending: (hasFaults) => isRunning() && (!isTest || (wasOverdue && !hasFaults)),
     wasGivenUp: () => !isTest && wasOverdue && !timer._onTimeout,
   });
-  wakers.set(timer, () => timer.hasRef() && caller.wake(wait));
+  wakers.set(timer, () => {
+    if (!timer.hasRef()) return;
+    caller.hasSleptInRealTime = true;
+    caller.wake(wait);
+  });
 }
 
 /** A callback that is set inside `new Promise` counts as awaited. Returns the function to call just before the callback. */
@@ -111,7 +117,8 @@ function notePost(caller: SimProcess, worker: Worker): void {
 }
 
 function noteChild(caller: SimProcess, child: ChildProcess): void {
-  // A promisified `exec` makes its promise just before the child, without an executor, and then names the child in it.
+  // `promisify(exec)` creates its promise just before it spawns the child, so `isInNewPromise` cannot see that the child is awaited.
+  // Node then sets the property `child` of that promise, which identifies it.
   const promise = lastPromise as { child?: ChildProcess } | undefined;
   const isPending = () => promise?.child === child && child.exitCode === null && child.signalCode === null;
   caller.noteRealWait({ kind: 'child process', line: userLine(), isPending });

@@ -9,6 +9,7 @@ import type { Exposed } from './handlers.js';
 import { exposeIn } from './handlers.js';
 import type { Struck } from './injector.js';
 import { Injector } from './injector.js';
+import type { LeaseOutcome } from './lease-coverage.js';
 import { realWaitOf, untilDecided } from './real-waits.js';
 import type { Target, Waits } from './schedules.js';
 import { currentProcess, SimProcess } from './sim-process.js';
@@ -35,6 +36,9 @@ export interface Outcome<T = unknown> {
   /** The names of all processes that were started. */
   readonly names: readonly string[];
   readonly activities: Activities;
+  readonly leases: LeaseOutcome;
+  /** Whether code has waited in real time, so that the same schedule may give another run. */
+  readonly dependsOnRealTime: boolean;
   /** The real I/O and the real waits that may have caused a failure, in sentences. */
   readonly warnings: readonly string[];
   /** Whether the run has failed only because a process waits in real time. */
@@ -83,12 +87,16 @@ class Run {
   async perform<T>(test: Test<T>): Promise<Outcome<T>> {
     const stage = this.#stage;
     const own = this.#newProcess(TEST_NAME);
+    let beganMs = 0;
+    const endFaults = () => this.#injector.leases.noteEndOfFaults(stage.now() - beganMs);
     const sim: Simulation = {
       client: this.#clientOf(own, { requestTimeoutMs: 0 }),
       process: (name, main) => this.#startProcess(name, main),
-      heal: () => this.#injector.heal().then(() => this.#untilServes()),
+      heal: () => {
+        endFaults();
+        return this.#injector.heal().then(() => this.#untilServes());
+      },
     };
-    let beganMs = 0;
     const ended = this.#untilServes().then(() => {
       beganMs = stage.now();
       return own.start(() => test(sim));
@@ -99,6 +107,8 @@ class Run {
         (value) => ({ value }),
         (error) => ({ error }),
       );
+    endFaults();
+    const durationMs = stage.now() - beganMs;
     const warnings = this.#realIoWarnings();
     const { allowRealWaits, rejectsCrashLoops } = this.#options;
     if (this.#isCalm && !allowRealWaits) await untilDecided(this.#processes);
@@ -108,25 +118,49 @@ class Run {
     const hasFailedByRealWait = Boolean(realWait) && 'value' in result && !allowRealWaits;
     if (realWait && 'error' in result) warnings.push(realWait);
     else if (realWait && hasFailedByRealWait) result = { error: new Error(realWait) };
+    if (this.#isCalm && rejectsCrashLoops) await this.#awaitRecoveries();
     const crashLoop = this.#crashLoop();
     if (crashLoop && rejectsCrashLoops && ('value' in result || this.#isEndless)) result = { error: crashLoop };
     else if (this.#isCalm) warnings.push(...crashLoopsIn(this.#activities));
     await this.#end();
-    const { struck, targets, waits } = this.#injector;
+    const { struck, targets, waits, leases } = this.#injector;
     const { traceHash } = stage.cluster.engine;
     return {
       result,
       struck,
       targets,
       waits,
-      durationMs: stage.now() - beganMs,
+      durationMs,
       traceHash,
       names: this.#processes.map(({ name }) => name),
       activities: this.#activities,
+      leases: { expired: leases.expired, spared: leases.spared },
+      dependsOnRealTime: Boolean(realWait) || this.#processes.some((process) => process.hasSleptInRealTime),
       warnings,
       hasFailedByRealWait,
       recording: stage.recorder?.recording(),
     };
+  }
+
+  /**
+   * A process that has exited before may be running at the end of the test because it has recovered, or because it has only just started.
+   * The run goes on without the test until that is clear.
+   */
+  async #awaitRecoveries(): Promise<void> {
+    const stage = this.#stage;
+    const running = [...this.#activities.values()].filter(({ recoversAtMs }) => recoversAtMs !== undefined);
+    const exitsBefore = running.map(({ exits }) => exits.length);
+    const waitMs = Math.max(0, ...running.map(({ recoversAtMs }) => recoversAtMs! - stage.now()));
+    if (waitMs > 0) {
+      // This also keeps the search from aiming faults at the requests and waits that come after the test.
+      stage.heal();
+      // The test is over, so an error that comes now does not fail it.
+      const [{ status }] = await Promise.allSettled([
+        stage.drive(stage.sleep(waitMs), () => this.#work.endTurn(), this.#work),
+      ]);
+      if (status === 'rejected') return;
+    }
+    for (const [i, activity] of running.entries()) activity.hasRecovered = activity.exits.length === exitsBefore[i];
   }
 
   #crashLoop(): Error | undefined {
@@ -179,7 +213,7 @@ class Run {
       const start = (restarts: number): void => {
         const process = this.#newProcess(name);
         process.activity = activity;
-        activity.starts++;
+        activity.noteStart(this.#stage.now());
         this.#injector.attach(process);
         const finish = (value: T): void => {
           if (!process.life.alive) return;

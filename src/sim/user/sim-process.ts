@@ -85,6 +85,8 @@ export class SimProcess {
   /** The types of the real I/O that it has started. */
   readonly realIo = new Set<string>();
   readonly realWaits: RealWait[] = [];
+  /** Whether a real timer has woken its code, as the timer of Vitest's `expect.poll` does. */
+  hasSleptInRealTime = false;
   readonly clock: Clock = { now: () => this.#readClock(), wall: () => WALL_START + Math.floor(this.#readClock()) };
   net: Net;
   /** It is null for the test's own code. */
@@ -148,9 +150,10 @@ export class SimProcess {
     return other.#stage === this.#stage;
   }
 
-  /** A wait of the test counts only right after a call of a service, where the code may be that service's handler. */
+  /** A wait of the test counts only right after a call of a service, where the code may be that service's handler, and only while faults can strike. */
   noteRealWait(wait: RealWait): RealWait {
-    if (this.supervisor !== null || this.#callEnd?.turn === this.#turn) this.realWaits.push(wait);
+    const mayBeInHandler = this.#callEnd?.turn === this.#turn && !this.#stage.isHealed;
+    if (this.supervisor !== null || mayBeInHandler) this.realWaits.push(wait);
     return wait;
   }
 
@@ -215,7 +218,7 @@ export class SimProcess {
       this.exitCode = status;
       if (status === 0) this.supervisor.finish();
       else void this.#stage.sleep(RESTART_MS).then(this.supervisor.restart);
-      if (status !== 0) this.activity.exits.push(error.message);
+      if (status !== 0) this.activity.noteExit(error.message, this.#stage.now());
       this.kill();
     }
     throw error;

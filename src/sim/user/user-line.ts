@@ -35,6 +35,10 @@ export function isCalledByNode(): boolean {
   );
 }
 
+export function isCalledByVitest(): boolean {
+  return /node_modules[\\/]@?vitest[\\/]/.test(stackLines().find(isForeign) ?? '');
+}
+
 /** Whether the program's innermost function is the executor of a promise, or has called `promisify`'s function or `events.once`. */
 export function isInNewPromise(): boolean {
   const [inner, outer] = captureStack().stack!.split(/^ +at (?:new Promise |.*node:timers\/promises:).*$/m);

@@ -1,28 +1,29 @@
 // @module-tag extended
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { KeelClient } from '../../../src/client/index.js';
 import { Compare, Op, Txn } from '../../../src/client/index.js';
-import type { ProcessContext, Simulation } from '../../../src/sim/index.js';
+import type { CheckOptions, ProcessContext, Simulation } from '../../../src/sim/index.js';
 import { checkUnderFaults } from '../../../src/sim/index.js';
 import { messageOf } from '../support/outcomes.js';
 
 type Main = (client: KeelClient) => Promise<unknown>;
 
-async function search(
-  mains: Record<string, (client: KeelClient, expose: ProcessContext['expose']) => Promise<unknown>>,
-) {
+async function searchWith(program: (sim: Simulation) => unknown, options: CheckOptions = {}) {
   const warnings: string[] = [];
   const warn = vi.spyOn(console, 'warn').mockImplementation((warning) => warnings.push(warning));
-  const program = async (sim: Simulation) => {
-    for (const [name, main] of Object.entries(mains))
-      void sim.process(name, ({ client, expose }) => main(client, expose).catch(() => {}));
-    await sleep(8000);
-  };
-  const result = await checkUnderFaults(program, { seed: 1, runs: 6, kinds: ['disconnect'] }).finally(() =>
+  const result = await checkUnderFaults(program, { seed: 1, runs: 6, kinds: ['disconnect'], ...options }).finally(() =>
     warn.mockRestore(),
   );
   return { ...result, warnings };
+}
+
+function search(mains: Record<string, (client: KeelClient, expose: ProcessContext['expose']) => Promise<unknown>>) {
+  return searchWith(async (sim) => {
+    for (const [name, main] of Object.entries(mains))
+      void sim.process(name, ({ client, expose }) => main(client, expose).catch(() => {}));
+    await sleep(8000);
+  });
 }
 
 const exitsAfter =
@@ -82,5 +83,107 @@ test('a pass counts the starts, requests, waits and faults of each process', asy
   expect(processes).toEqual({
     a: { starts: 6, requests: 6, waits: 0, faults },
     b: { starts: 6, requests: 0, waits: 12, faults: 0 },
+  });
+});
+
+test('a search fails at a crash loop even if the last start is still running when the test ends', async () => {
+  const main = exitsAfter((client) => get(client).then(() => sleep(1100)));
+  expect(await messageOf(search({ a: main }))).toMatch(/^Error: every process is in a crash loop/);
+});
+
+test.each<[string, (context: ProcessContext, seen: () => void) => unknown]>([
+  ['returns', (_, seen) => seen()],
+  ['waits for ever', (_, seen) => new Promise(seen)],
+  ['serves a call', ({ expose }, seen) => void expose(seen)().catch(() => {})],
+])('a read-only service that exits until its configuration arrives, and then %s, gets no warning', async (_, serve) => {
+  const { warnings } = await searchWith(async (sim) => {
+    setTimeout(() => sim.client.put('config', ''), 4500);
+    await new Promise<void>((seen) =>
+      sim.process('a', async (context) => {
+        if (!(await context.client.get('config').catch(() => null))?.count) process.exit(1);
+        await serve(context, seen);
+      }),
+    );
+  });
+  expect(warnings).toEqual([]);
+});
+
+describe('the repeat of the first run', () => {
+  test.each<[string, (client: KeelClient, expose: ProcessContext['expose']) => Promise<unknown>]>([
+    ['a put', put],
+    ['a transaction', (client) => client.json().update('key', () => 1)],
+    ['a served call', (client, expose) => expose(() => get(client))()],
+  ])('names the process whose flag in a module blocks %s, although it still registers and locks', async (_, work) => {
+    let isBusy = false;
+    const { warnings } = await search({
+      async jammed(client, expose) {
+        await client.register('up', '');
+        await client.withLock('lock', () => {});
+        if (isBusy) return;
+        isBusy = true;
+        for (let i = 0; i < 2; i++) await work(client, expose);
+      },
+      sound: (client) => client.put('other', ''),
+    });
+    expect(warnings[0]).toMatch(/^keel.sim: jammed did less work.* from 3 to 1\. State may have survived/);
+  });
+
+  test('gives no warning if half of the work is left', async () => {
+    let runs = 0;
+    const { warnings } = await search({ a: (client) => put(client).then(() => runs++ === 0 && put(client)) });
+    expect(warnings).toEqual([]);
+  });
+
+  test('neither fails the search, nor counts as a run', async () => {
+    let calls = 0;
+    const { runs, processes } = await searchWith(async (sim) => {
+      await sim.process('a', ({ client }) => put(client).catch(() => {}));
+      if (++calls === 7) throw new Error('in the repeat');
+    });
+    expect([calls, runs, processes.a!.starts]).toEqual([7, 6, 6]);
+  });
+});
+
+describe('the coverage of leases', () => {
+  const locking = (forMs: number, heals: boolean) => async (sim: Simulation) => {
+    void sim.process('a', async ({ client }) => {
+      await client.register('up', '', { ttl: 3 }).catch(() => {});
+      for (; ; await sleep(100)) await client.withLock('lock', () => sleep(2000), { ttl: 12 }).catch(() => {});
+    });
+    await sleep(forMs);
+    if (heals) await sim.heal();
+  };
+
+  test.each<[string, 'pause' | 'cut', boolean]>([
+    ['sim.heal()', 'pause', true],
+    ['the end of the run', 'cut', false],
+  ])(
+    'warns if %s ends each %s before a TTL, and no longer if the test runs as long as it says',
+    async (_, kind, heals) => {
+      const short = await searchWith(locking(8000, heals), { runs: 20, kinds: [kind] });
+      expect(short.expiredLeases[3]).toBeGreaterThan(0);
+      expect(short.expiredLeases[12]).toBe(0);
+      expect(short.warnings).toEqual([expect.stringMatching(/TTL of 12 s .* of a,.* at least 23 virtual seconds/)]);
+      const long = await searchWith(locking(23_000, heals), { runs: 20, kinds: [kind] });
+      expect(long.expiredLeases[12]).toBeGreaterThan(0);
+      expect(long.warnings).toEqual([]);
+    },
+  );
+
+  test('does not count a lease that expires after a crash', async () => {
+    const { expiredLeases, warnings } = await searchWith(locking(8000, true), { kinds: ['crash'] });
+    expect({ expiredLeases, warnings }).toEqual({ expiredLeases: { 3: 0, 12: 0 }, warnings: [] });
+  });
+
+  test('does not warn of a lease that nobody renews, or that is revoked before the fault ends', async () => {
+    const program = async (sim: Simulation) => {
+      await sim.process('a', async ({ client }) => {
+        await client.put('key', '', { ttl: 30 }).catch(() => {});
+      });
+      await sim.process('b', ({ client }) => client.withLock('lock', () => {}).catch(() => {}));
+      await sleep(1000);
+    };
+    const { expiredLeases, warnings } = await searchWith(program, { runs: 20, kinds: ['pause'] });
+    expect([Object.keys(expiredLeases), warnings]).toEqual([['15'], []]);
   });
 });

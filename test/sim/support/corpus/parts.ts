@@ -11,6 +11,10 @@ export interface Twins {
   /** Returns how many jobs the run has done. Without faults, that must be JOBS. */
   run(sim: Simulation, isCorrect: boolean): Promise<number>;
   close?(): unknown;
+  /** The test of the broken twin hides its bug, so a search that misses the bug must print this warning. */
+  readonly warning?: RegExp;
+  /** Whether it calls `process.exit`, which ends the real process on 0.9.0. */
+  readonly callsExit?: boolean;
 }
 
 /** Does what a test file does before its search. The directory is empty. */
