@@ -39,8 +39,9 @@ export class NamespaceLifecycle implements AdmissionPlugin {
       this.#doubt(name);
       return;
     }
+    // An object can outlive a namespace that was removed by force, and its finalizers must still be removable.
+    if (!kind.namespaced || namespace === '' || operation === 'DELETE' || operation === 'UPDATE') return;
     // LocalSubjectAccessReviews may ask about a namespace that does not exist.
-    if (!kind.namespaced || namespace === '' || operation === 'DELETE') return;
     if (kind.plural === 'localsubjectaccessreviews') return;
     const seen = await this.#find(namespace);
     if (seen === null) throw notFound(NAMESPACES, namespace);

@@ -49,3 +49,20 @@ test.each<[string, number, Change[]]>([
   ).toBe(code);
   expect(await api.live.list('', 'secrets', namespace)).toHaveLength(code === 201 ? 1 : 0);
 });
+
+test('an object whose namespace was removed by force can still lose its finalizer', async () => {
+  const namespace = 'forced';
+  meanwhile = async () => {};
+  await create(namespace);
+  await api.create({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'left', namespace, finalizers: ['a.test/b'] },
+  });
+  await api.of('Secret').delete(CONTEXT, namespace, 'left', {});
+  for (const change of [terminate, finalize]) await change(namespace);
+  await api.of('Secret').modify(CONTEXT, namespace, 'left', '', ({ metadata }) => {
+    metadata.finalizers = [];
+  });
+  expect(await api.live.list('', 'secrets', namespace)).toEqual([]);
+});
