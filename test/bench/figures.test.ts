@@ -72,7 +72,9 @@ describe('the figures of keel bench', () => {
     expect(figures).toEqual({
       perSecond: 151 / 5,
       p50Ms: about(20),
+      p90Ms: about(20),
       p99Ms: about(20),
+      p999Ms: about(2000),
       maxMs: 2000,
       longestPauseMs: 2000,
       acknowledged: 151,

@@ -27,7 +27,7 @@ export async function measure(work: Work, stores: readonly Store[]): Promise<Sli
   const load = (store: Store) => withGeneratorTime(() => store.explained(() => store.run.slice(slices)));
   const finish = async (store: Store, turn: Slice[]): Promise<Slice[]> => {
     const background = await restOf(store);
-    // After a fault, the background work is that of a member that catches up.
+    // After a fault, the background work includes a member's catching up, which must not count as a cost of the writes.
     return work.hasFaults ? turn : turn.with(-1, withBackground(turn.at(-1)!, background));
   };
   const isEnough = () => stores[0]!.site.signal.aborted;

@@ -25,8 +25,10 @@ export const P99_ROW = latencyRow('p99Ms', '99 %', 0.99, ({ latency }) => latenc
 
 export const LATENCY_ROWS: readonly Row[] = [
   latencyRow('p50Ms', 'median', 0.5, ({ latency }) => latency),
+  latencyRow('p90Ms', '90 %', 0.9, ({ latency }) => latency),
   P99_ROW,
-  latencyRow('maxMs', 'slowest', 1, ({ latency }) => latency),
+  latencyRow('p999Ms', '99.9 %', 0.999, ({ latency }) => latency),
+  latencyRow('maxMs', 'maximum', 1, ({ latency }) => latency),
 ];
 
 const perWrite = (name: keyof Costs): Figure<Slice> => cost(({ costs }) => costs?.[name] ?? Number.NaN, acknowledgedIn);

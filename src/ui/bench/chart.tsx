@@ -8,6 +8,8 @@ export interface Line {
   readonly label: string;
   readonly color: string;
   readonly isDashed: boolean;
+  /** The line shows a setting, so its points are no measurements. */
+  readonly isGuide?: boolean;
   readonly points: readonly (readonly [x: number, y: number | null])[];
 }
 
@@ -70,17 +72,19 @@ function draw(box: HTMLElement, { x, y, lines, bands = [], marks = [] }: Props):
     },
     axes: [axisOf(x), { ...axisOf(y), size: 65 }],
     series: [
-      { label: x.label, value: (_, value) => textOf(x, value) },
+      {},
       ...shown.map(
-        ({ label, color, isDashed }): uPlot.Series => ({
+        ({ label, color, isDashed, isGuide }): uPlot.Series => ({
           label,
           stroke: color,
           width: 2,
           dash: isDashed ? [6, 5] : [],
-          value: (_, value) => textOf(y, value),
+          ...(isGuide && { points: { show: false } }),
         }),
       ),
     ],
+    legend: { live: false },
+    cursor: { show: false },
     hooks: { draw: [(plot) => drawBands(plot, bands), (plot) => drawMarks(plot, marks)] },
   };
   const data = uPlot.join(shown.map(({ points }) => [points.map(([at]) => at), points.map(([, value]) => value)]));

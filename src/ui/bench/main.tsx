@@ -6,8 +6,8 @@ import { Chart } from './chart.js';
 
 const COLORS = ['#0b62c4', '#c4570b'];
 const BASELINE_COLORS = ['#6f93bd', '#bd916f'];
-const TIME: Scale = { label: 'seconds under load' };
-const LATENCY: Scale = { label: 'ms', isLog: true };
+const TIME: Scale = { label: 'time under load (s)' };
+const LATENCY: Scale = { label: 'latency (ms)', isLog: true };
 /** The position of a percentile is its number of nines, which gives the tail most of the room. */
 const NINES: Scale = {
   label: 'percentile',
@@ -36,7 +36,8 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
   const curves = linesOf(({ steps }) => steps.map(({ rate, p99Ms }) => [rate, p99Ms]));
   const rates = [...new Set(curves.flatMap(({ points }) => points.map(([rate]) => rate)))].sort((a, b) => a - b);
   const limit: Line = {
-    label: 'limit',
+    label: `limit of ${p99LimitMs} ms`,
+    isGuide: true,
     color: '#777777',
     isDashed: true,
     points: rates.map((rate) => [rate, p99LimitMs!]),
@@ -66,8 +67,8 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
       </ul>
       {p99LimitMs && (
         <Chart
-          title="99th percentile by rate"
-          x={{ label: 'puts due per second' }}
+          title="99th percentile of latency by offered load"
+          x={{ label: 'offered puts per second' }}
           y={LATENCY}
           lines={[...curves, limit]}
           marks={result.stores.flatMap((store, i) => marksOf(store, COLORS[i]!))}
@@ -80,14 +81,20 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
         ))}
       </section>
       <Chart
-        title="Rate over time"
+        title="Throughput over time"
         x={TIME}
-        y={{ label: 'writes per second' }}
+        y={{ label: 'acknowledged writes per second' }}
         lines={overTime('perSecond')}
         bands={bands}
       />
       {hasFailures && (
-        <Chart title="Failed puts" x={TIME} y={{ label: 'failed puts' }} lines={overTime('failed')} bands={bands} />
+        <Chart
+          title="Failed puts"
+          x={TIME}
+          y={{ label: 'failed puts per second' }}
+          lines={overTime('failed')}
+          bands={bands}
+        />
       )}
       <Chart title="99th percentile over time" x={TIME} y={LATENCY} lines={overTime('p99Ms')} bands={bands} />
       <Chart title="Median over time" x={TIME} y={LATENCY} lines={overTime('p50Ms')} bands={bands} />

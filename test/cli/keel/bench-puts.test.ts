@@ -144,7 +144,8 @@ describe('the report of keel bench', () => {
     expect(out).toMatch(/the endpoints +baseline +ratio\nputs\/s within a p99 of 100 ms/);
     expect(err).toMatch(/only roughly comparable.*\n.*--keys was 10000 and is 5/);
     const page = await openReport();
-    expect(await page.textContent('figure')).toMatch(/99th percentile by rate.*the endpoints, baseline.*limit/s);
+    const legend = await page.locator('figure').first().locator('tr').allTextContents();
+    expect(legend).toEqual(['the endpoints', 'the endpoints, baseline', 'limit of 100 ms']);
     expect(await page.textContent('ul')).toContain(text);
     expect(await page.textContent('h1')).toMatch(/^The endpoints sustained .* within a p99 of 100 ms\.$/);
     expect(await page.getByRole('cell', { name: 'acknowledged puts' }).count()).toBe(1);

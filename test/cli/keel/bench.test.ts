@@ -105,7 +105,7 @@ describe('keel bench', () => {
       findProgram('etcd-3.7')!,
     );
     expect(code, err).toBe(0);
-    expect(out).toMatch(/^ +Keel +etcd +ratio\nwrites\/s +[1-9].*x\n(.*\n){3}events 99 %, ms .*x\n/);
+    expect(out).toMatch(/^ +Keel +etcd +ratio\nwrites\/s +[1-9].*x\n(.*\n){5}events 99 %, ms .*x\n/);
     for (const name of ['Keel', 'etcd']) {
       expect(err).toContain(`${name}: compacting`);
       expect(err).toContain(`${name}: the watchers got all 600 events`);
