@@ -1,6 +1,7 @@
 /**
- * `node scripts/page-shots.mjs [DIR] [dark]`: takes pictures of both pages, docs/store/page.png and docs/kubernetes/page.png, of a
- * local cluster with a few keys and of simulated nodes with a few pods. Needs a build, and chromium on PATH or in CHROMIUM.
+ * `node scripts/page-shots.mjs [--etcd PATH] [--only store,sweep,kube] [DIR] [dark]`: retakes the pictures in docs/ from the running product.
+ * They show a local cluster whose leader is cut off, the benchmark's curve, and simulated nodes with a few pods.
+ * The script needs a build, and chromium on PATH or in CHROMIUM. The curve takes about five minutes, and needs a quiet machine.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,11 +11,20 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import { pathToFileURL } from 'node:url';
+import { parseArgs, promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { root } from './ensure.mjs';
 
-const [out = join(root, 'docs'), colorScheme = 'light'] = process.argv.slice(2);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { etcd: { type: 'string' }, only: { type: 'string', default: 'store,sweep,kube' } },
+});
+const only = values.only.split(',');
+if (only.includes('sweep') && values.etcd === undefined) {
+  throw new Error('the curve compares Keel with etcd; give --etcd PATH, or --only store,kube');
+}
+const [out = join(root, 'docs'), colorScheme = 'light'] = positionals;
 const keel = join(root, 'dist', 'cli', 'keel.js');
 const folder = mkdtempSync(join(tmpdir(), 'keel-shots-'));
 const args = ['--disable-gpu', '--no-first-run', '--disable-background-networking', '--disable-component-update'];
@@ -22,8 +32,9 @@ const paths = (process.env.PATH ?? '').split(delimiter).map((place) => join(plac
 const executablePath = process.env.CHROMIUM ?? paths.find((path) => existsSync(path)) ?? 'chromium';
 const browser = await chromium.launch({ executablePath, args });
 try {
-  await shootStore(join(out, 'store', 'page.png'));
-  await shootKube(join(out, 'kubernetes', 'page.png'));
+  if (only.includes('store')) await shootStore(join(out, 'store', 'page.png'));
+  if (only.includes('sweep')) await shootSweep(join(out, 'store', 'sweep.png'));
+  if (only.includes('kube')) await shootKube(join(out, 'kubernetes', 'page.png'));
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true, force: true });
@@ -43,7 +54,9 @@ async function shootStore(file) {
     if (!response.ok) throw new Error(await response.text());
   };
   const put = (key, value) => call('kv/put', { key: bytes(key), value: bytes(value) });
-  await whileRunning(['cluster', 'up', '--config', config], 'leader infra', async () => {
+  await whileRunning(['cluster', 'up', '--config', config], 'leader infra', async (line) => {
+    // The writer and the page use a follower, so that both stay with the quorum.
+    called = members.findIndex(({ name }) => !line.includes(`leader ${name}`));
     for (let i = 0; i < 12; i++) await put(`/shop/orders/${1000 + i}`, `{"customer":"Tom","total":${12 + i * 3}.5}`);
     for (const [name, value] of Object.entries({ apples: '120', pears: '80', plums: '45' })) {
       await put(`/shop/stock/${name}`, value);
@@ -53,24 +66,19 @@ async function shootStore(file) {
     await put('/services/web/10.0.0.8:8080', '{"zone":"south"}');
 
     const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, colorScheme });
-    await page.goto(`${url(0)}/ui/#below=/shop/`);
+    await page.goto(`${url(2 * called)}/ui/#below=/shop/`);
     await page.getByText('live').waitFor();
     await page.getByRole('treeitem', { name: '/shop/' }).click();
     await page.getByRole('treeitem', { name: 'orders/' }).waitFor();
 
-    // The timeline shows a failover under a steady writer, which calls a follower.
-    const leader = await page.locator('.members .leader th').textContent();
-    called = members.findIndex(({ name }) => name !== leader);
-    // A put may fail during the election.
+    // The timeline shows an election under a steady writer, whose puts may fail meanwhile.
     const writer = setInterval(
       () => put('/services/web/10.0.0.8:8080', '{"zone":"south"}').catch(() => {}),
       100,
     ).unref();
-    for (const command of ['kill', 'restart']) {
-      await sleep(17_000);
-      await promisify(execFile)(process.execPath, [keel, 'cluster', command, leader, '--config', config]);
-    }
-    await sleep(20_000);
+    await sleep(30_000);
+    await run('cluster', 'cut', 'leader', '--config', config);
+    await sleep(24_000);
     clearInterval(writer);
     for (let i = 0; i < 4; i++) await put('/shop/stock/apples', String(120 - 7 * i));
     await put('/shop/orders/1012', '{"customer":"Ines","total":18.4}');
@@ -79,6 +87,14 @@ async function shootStore(file) {
     await page.getByText(/\d ms/).first().waitFor();
     await page.screenshot({ path: file });
   });
+}
+
+async function shootSweep(file) {
+  const report = join(folder, 'report.html');
+  await run('bench', '--sweep', '--duration', '8s', '--etcd', values.etcd, '--report', report);
+  const page = await browser.newPage({ viewport: { width: 900, height: 700 } });
+  await page.goto(pathToFileURL(report).href);
+  await page.locator('figure').first().screenshot({ path: file, style: 'figure { padding: 0 1rem 1rem }' });
 }
 
 async function shootKube(file) {
@@ -116,6 +132,10 @@ async function shootKube(file) {
     await page.setViewportSize({ width: 390, height: 700 });
     if (out !== join(root, 'docs')) await page.screenshot({ path: file.replace('.png', '-narrow.png') });
   });
+}
+
+function run(...command) {
+  return promisify(execFile)(process.execPath, [keel, ...command]);
 }
 
 /** Runs a command of keel for as long as `task` takes, which begins at the line that has this text. */
