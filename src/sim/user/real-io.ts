@@ -65,9 +65,13 @@ function noteTimer(caller: SimProcess, timer: RealTimer): void {
   if (isCalledByNode()) return;
   const isTest = caller.supervisor === null;
   if (isTest && !isInNewPromise()) return;
-  // Vitest polls with timers that it has copied, and they belong to no handler of a service.
-  if (isTest && isCalledByVitest()) return void wakers.set(timer, () => (caller.hasSleptInRealTime = true));
   const isRunning = () => timer.hasRef() && !timer._destroyed;
+  // Vitest polls with timers that it has copied, and they belong to no handler of a service.
+  if (isTest && isCalledByVitest()) {
+    caller.pollTimers = [...caller.pollTimers.filter((runs) => runs()), isRunning];
+    wakers.set(timer, () => (caller.hasSleptInRealTime = true));
+    return;
+  }
   let wasOverdue = false;
   caller.timers.set(timer._idleTimeout, () => (wasOverdue = isRunning()));
   const wait = caller.noteRealWait({

@@ -74,6 +74,9 @@ class Run {
   #isEndless = false;
   #turns = 0;
   #turnsMs = 0;
+  /** The time that the run has used, and the part of it during which Vitest has polled in real time. */
+  #usedMs = 0;
+  #polledMs = 0;
 
   constructor({ seed = 0, faults }: Schedule, options: RunOptions) {
     // Node runs timers that are due at the same time in the order in which they were set.
@@ -102,7 +105,7 @@ class Run {
       return own.start(() => test(sim));
     });
     let result = await stage
-      .drive(ended, () => this.#checkLimits(), this.#work)
+      .drive(ended, () => this.#checkLimits(own), this.#work)
       .then(
         (value) => ({ value }),
         (error) => ({ error }),
@@ -245,7 +248,7 @@ class Run {
     }
   }
 
-  #checkLimits(): void {
+  #checkLimits(test: SimProcess): void {
     const faultsMs = this.#injector.struck.reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
     const nowMs = this.#stage.now();
     // The result of real work takes no time.
@@ -255,7 +258,11 @@ class Run {
       ? TURN_MS.duringFault
       : TURN_MS.usual;
     const limitMs = this.#options.timeLimitMs * (this.#work.hasReleasedLost ? 2 : 1) + faultsMs;
-    if (Math.max(nowMs, this.#turnsMs) < limitMs || this.#work.releaseLost()) return;
+    const usedMs = Math.max(nowMs, this.#turnsMs);
+    // Virtual time runs ahead of a poll as fast as the machine allows. The poll has a timeout of its own.
+    if (test.pollTimers.some((isRunning) => isRunning())) this.#polledMs += usedMs - this.#usedMs;
+    this.#usedMs = usedMs;
+    if (usedMs < limitMs || this.#work.releaseLost() || usedMs - this.#polledMs < limitMs) return;
     this.#isEndless = true;
     const names = [...this.#unfinished].join(', ');
     const caller = this.#processes.find(({ life, callee }) => life.alive && callee?.life.alive === false);

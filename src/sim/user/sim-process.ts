@@ -87,6 +87,8 @@ export class SimProcess {
   readonly realWaits: RealWait[] = [];
   /** Whether a real timer has woken its code, as the timer of Vitest's `expect.poll` does. */
   hasSleptInRealTime = false;
+  /** Each function tells whether a real timer of Vitest's `expect.poll` or `vi.waitFor` is still running. */
+  pollTimers: (() => boolean)[] = [];
   readonly clock: Clock = { now: () => this.#readClock(), wall: () => WALL_START + Math.floor(this.#readClock()) };
   net: Net;
   /** It is null for the test's own code. */

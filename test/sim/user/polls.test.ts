@@ -4,16 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Simulation } from '../../../src/sim/index.js';
-import { checkUnderFaults } from '../../../src/sim/index.js';
+import { checkUnderFaults, simulate } from '../../../src/sim/index.js';
 
 type Status = () => Promise<string | undefined>;
 const copiedSleep = promisify(setTimeout);
 
-// Virtual time runs ahead during each real wait, so the polls are frequent and the time limit is wide.
-const poll = (status: Status) => expect.poll(status, { interval: 5 }).toBe('done');
+const poll = (status: Status) => expect.poll(status).toBe('done');
 // The time limit is the subject: vi.waitFor sets real timers for its limit and its interval, and neither may fail a run.
-const waitFor = (status: Status) =>
-  vi.waitFor(async () => expect(await status()).toBe('done'), { interval: 5, timeout: 120_000 });
+const waitFor = (status: Status) => vi.waitFor(async () => expect(await status()).toBe('done'), { timeout: 120_000 });
 async function loop(status: Status): Promise<void> {
   while ((await status()) !== 'done') await copiedSleep(5);
 }
@@ -36,6 +34,17 @@ test.each<[string, boolean, (status: Status) => Promise<unknown>]>([
     if (healsFirst) await sim.heal();
     await wait(status);
   };
-  await checkUnderFaults(program, { seed: 1, runs: 8, kinds: ['pause', 'cut'], timeLimitMs: 3_600_000 });
+  // Virtual time runs ahead during the loop's own real timer, and counts toward the limit.
+  const timeLimitMs = wait === loop ? 3_600_000 : undefined;
+  await checkUnderFaults(program, { seed: 1, runs: 8, kinds: ['pause', 'cut'], timeLimitMs });
   expect(warn.mock.calls).toEqual([]);
+});
+
+test("the virtual time that passes between two of Vitest's polls does not count toward the time limit", async () => {
+  const polls = async (sim: Simulation): Promise<void> => {
+    await sim.process('writer', ({ client }) => client.put('key', 'value'));
+    const endMs = Date.now() + 20_000;
+    await expect.poll(() => Date.now() > endMs).toBe(true);
+  };
+  await expect(simulate(polls, { faults: [] }, { timeLimitMs: 10_000 })).resolves.toMatchObject({ struck: [] });
 });
