@@ -39,6 +39,8 @@ export class LocalMembers {
       return { name, peerUrls: [...settings.peerUrls, ...storedUrls], child: process.child };
     }),
   );
+  /** The --initial-cluster-token of members whose flags have none. */
+  token: string | null = null;
   readonly #members = new Map<string, LocalMember>();
   readonly #config: ClusterConfig;
   readonly #command: readonly string[];
@@ -118,7 +120,8 @@ export class LocalMembers {
           peerUrls: one.peerURLs,
         }))
       : undefined;
-    process.start([...memberArgs(this.config, settings, joins), ...logLevelOf(settings), ...moreFlags]);
+    const flags = { ...(this.token !== null && { 'initial-cluster-token': this.token }), ...settings.flags };
+    process.start([...memberArgs(this.config, { ...settings, flags }, joins), ...logLevelOf(settings), ...moreFlags]);
     // A member that does not respond in time still gets the message.
     if (this.faults.list().length > 0) this.faults.send().catch(() => {});
   }

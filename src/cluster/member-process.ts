@@ -63,13 +63,13 @@ export class MemberProcess {
     return this.#failure?.code === 0;
   }
 
-  /** The last lines of the last run. The exit of a process may be reported before its last output. */
+  /** Returns the last lines that the process has printed. After an exit it waits for them, since Node may report the exit first. */
   async lastLines(): Promise<readonly string[]> {
     if (this.#child === null) await this.#outputEnded;
     return this.#lines;
   }
 
-  /** @param flags follow the command */
+  /** Starts the process, unless it runs. @param flags the arguments that are appended to the command */
   start(flags: readonly string[] = []): void {
     if (this.#child !== null) return;
     const [file, ...args] = this.#command as [string, ...string[]];

@@ -1,23 +1,36 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 import { dataDirsIn, hasData } from './cluster-config.js';
+import { ownToken } from './cluster-token.js';
 import type { LocalMembers } from './local-members.js';
-import { areAllInPlace, mayMove, mustNotJoinOriginal, whyStranded, withMembersFile } from './move.js';
-import type { StoredList, StoredMember } from './stored-members.js';
-import { askStoredLists, compareMembers } from './stored-members.js';
+import { areAllInPlace, withMembersFile } from './move.js';
+import { mustNotRun } from './run-file.js';
+import type { ReadData } from './start-facts.js';
+import { gatherFacts } from './start-facts.js';
+import type { StartPlan } from './start-plan.js';
+import { planStart } from './start-plan.js';
+import type { Comparison, StoredList, StoredMember } from './stored-members.js';
+import { askStoredLists, compareMembers, isSameMember } from './stored-members.js';
 
-const POLL_MS = 250;
-/** A difference between the file and the data counts after this long, if the members cannot catch up for lack of a quorum. */
-const PATIENCE_MS = 10_000;
-/** Before a move, the members get this long to replay their own logs. */
-const REPLAY_MS = 2000;
+const POLL_MS = 100;
 const MOVE_MS = 20_000;
+
+type AcceptedPlan = Exclude<StartPlan, { kind: 'reject' }>;
+
+/** Decides a start, and changes nothing. @throws Error with the reason if the start is rejected */
+export async function mustBeStartable(config: ClusterConfig, readData: ReadData): Promise<AcceptedPlan> {
+  await mustNotRun(config.dataDir);
+  const plan = planStart(await gatherFacts(config, readData));
+  if (plan.kind === 'reject') throw new Error(plan.reason);
+  return plan;
+}
 
 /** Starts the members of a file. It follows the file where that is safe, and otherwise says how the file differs from the data. */
 export class Startup {
   /** The members that have not been restarted since this start. If one of them fails to start, the cluster stops. */
   readonly inFirstRun = new Set<string>();
   isMoving = false;
-  #hasCompared = false;
+  #hasMoved = false;
   readonly #members: LocalMembers;
   readonly #write: (line: string) => void;
   readonly #isStopping: () => boolean;
@@ -30,24 +43,17 @@ export class Startup {
 
   /**
    * @returns the names of the members that must come to serve
-   * @throws Error if the members can never serve with this file
+   * @throws Error if a move fails
    */
-  async run(): Promise<string[]> {
+  async run(plan: AcceptedPlan): Promise<string[]> {
     const { config } = this.#members;
     const old = config.members.filter(hasData);
+    this.#members.token = ownToken(config, old.length === 0);
     if (old.length === 0) return this.#startNewCluster();
-    // A member without data would found a cluster of its own. So it waits until the members with data have said who belongs to theirs.
+    if (plan.kind === 'move') return this.#move();
     for (const { name } of old) this.#start(name);
-    let lists = await this.#settledLists();
-    if (mayMove(config, lists)) {
-      await mustNotJoinOriginal(config, lists[0]!);
-      lists = await this.#move();
-    }
-    this.#hasCompared = true;
+    const found = await this.#compare(plan.comparison, old);
     if (this.#isStopping()) return [];
-    const found = lists.length === 0 ? null : compareMembers(config, lists);
-    const stranded = found && !this.#members.states.includes('up') ? whyStranded(config, found.list) : null;
-    if (stranded !== null) throw new Error(stranded);
     const mismatches = found?.mismatches ?? [];
     if (mismatches.length > 0) {
       this.#write(`keel: the members in ${config.file} do not match the data:`);
@@ -62,8 +68,12 @@ export class Startup {
   }
 
   /** Whether a member's warning is about a move, which this class makes or explains. */
-  handles(warning: string): boolean {
-    return this.isMoving || (!this.#hasCompared && warning.includes('the cluster still lists the old peer URLs'));
+  handles(name: string, warning: string): boolean {
+    if (this.isMoving) return true;
+    if (!this.inFirstRun.has(name)) return false;
+    // After a move, the first member that runs again dials the others before they listen.
+    const awaitsPeers = this.#hasMoved && this.#members.states.includes('starting');
+    return warning.includes(awaitsPeers ? 'a remote peer' : 'the cluster still lists the old peer URLs');
   }
 
   #startNewCluster(): string[] {
@@ -83,34 +93,40 @@ export class Startup {
     this.#members.start(name, stored, moreFlags);
   }
 
-  /** Asks the members for their lists until these match the file, or until more waiting would not change them. */
-  async #settledLists(): Promise<StoredList[]> {
+  /**
+   * Waits until the members without data can start, since they join only if a running member lists them.
+   * @param planned null if no directory could be read. The members then say who belongs to their cluster, once they have repaired it
+   */
+  async #compare(planned: Comparison | null, old: readonly ClusterMember[]): Promise<Comparison | null> {
     const { config } = this.#members;
-    let firstResponseAt = Infinity;
-    let movableSince = Infinity;
+    const joiners = config.members.filter(
+      (one) => !old.includes(one) && !planned?.mismatches.some(({ member }) => member === one),
+    );
+    const hasJoiners = ({ members }: StoredList): boolean =>
+      joiners.every((joiner) => members.some((stored) => isSameMember(joiner, stored)));
     for (; !this.#isStopping(); await sleep(POLL_MS)) {
-      const { states } = this.#members;
-      const isPatienceOver = Date.now() >= Math.min(firstResponseAt + PATIENCE_MS, movableSince + REPLAY_MS);
+      const haveAllStarted = !this.#members.states.includes('starting');
       const lists = await askStoredLists(config);
-      if (isPatienceOver || !states.includes('starting')) return lists;
-      if (lists.length === 0) continue;
-      const haveAllResponded = lists.length === states.filter((state) => state !== 'down').length;
-      if (haveAllResponded && compareMembers(config, lists).mismatches.length === 0) return lists;
-      firstResponseAt = Math.min(firstResponseAt, Date.now());
-      movableSince = mayMove(config, lists) ? Math.min(movableSince, Date.now()) : Infinity;
+      if (planned !== null && (haveAllStarted || joiners.length === 0 || lists.some(hasJoiners))) return planned;
+      if (planned === null && (haveAllStarted || lists.length > 0))
+        return lists.length === 0 ? null : compareMembers(config, lists);
     }
-    return [];
+    return null;
   }
 
   /** The members file is for this one start, because it would undo `keel cluster add` and `remove`. */
-  async #move(): Promise<StoredList[]> {
+  async #move(): Promise<string[]> {
     const { config } = this.#members;
-    this.#write(`keel: moving the members to the new peer URLs in ${config.file}`);
     this.isMoving = true;
     const hasMoved = await withMembersFile(config, async (flag) => {
       await this.#restartAll([flag]);
-      for (const until = Date.now() + MOVE_MS; Date.now() < until && !this.#isStopping(); await sleep(POLL_MS))
-        if (areAllInPlace(config, await askStoredLists(config))) return true;
+      // The caller prints its first lines, and opens its log, before the next turn of the event loop.
+      await sleep(0);
+      this.#write(`keel: moving the members to the new peer URLs in ${config.file}`);
+      for (const until = Date.now() + MOVE_MS; Date.now() < until && !this.#isStopping(); await sleep(POLL_MS)) {
+        // A member that is up has applied all changes of an earlier move that was interrupted.
+        if (this.#members.states.includes('up') && areAllInPlace(config, await askStoredLists(config))) return true;
+      }
       return false;
     });
     if (this.#isStopping()) return [];
@@ -122,7 +138,8 @@ export class Startup {
     }
     await this.#restartAll([]);
     this.isMoving = false;
-    return this.#settledLists();
+    this.#hasMoved = true;
+    return config.members.map(({ name }) => name);
   }
 
   async #restartAll(moreFlags: readonly string[]): Promise<void> {

@@ -14,13 +14,20 @@ export interface StoredMember {
   /** Missing if the member has never run. */
   readonly name?: string;
   readonly peerURLs: readonly string[];
+  /** Missing or empty until the member has served. */
+  readonly clientURLs?: readonly string[];
+  readonly isLearner?: boolean;
 }
 
-/** The cluster's members, as one running member has stored them. */
-export interface StoredList {
-  readonly of: ClusterMember;
+/** What a member's peer port says about its cluster. */
+export interface ListResponse {
   readonly clusterId: string;
   readonly members: readonly StoredMember[];
+}
+
+/** The cluster's members, as one member of the file has stored them. */
+export interface StoredList extends ListResponse {
+  readonly of: ClusterMember;
 }
 
 /** A difference between the file and the data. */
@@ -31,17 +38,37 @@ export interface Mismatch {
   readonly advice: string;
 }
 
-/** Asks at the peer port, which also answers without a quorum or a login. @returns the lists of those that answer */
+/** The list that counts, and how the file differs from it. */
+export interface Comparison {
+  readonly list: StoredList;
+  readonly mismatches: readonly Mismatch[];
+}
+
+/** Asks at a peer port, which also responds without a quorum or a login. @returns null unless a member with a list responds */
+export async function askList(url: string, tls: ClusterConfig['tls']): Promise<ListResponse | null> {
+  try {
+    const response = await requestMember(new URL(`${url}/members`), { timeoutMs: TIMEOUT_MS, tls });
+    const clusterId = response.headers['x-etcd-cluster-id'];
+    if (typeof clusterId !== 'string') {
+      response.destroy();
+      return null;
+    }
+    const members = parseMembers(await text(response));
+    return members.length > 0 && members.every(({ peerURLs }) => Array.isArray(peerURLs))
+      ? { clusterId, members }
+      : null;
+  } catch {
+    return null; // The member is down, or another program has the port.
+  }
+}
+
+/** @returns the lists of the members that have data and respond */
 export async function askStoredLists({ members, tls }: ClusterConfig): Promise<StoredList[]> {
-  const ask = async (of: ClusterMember): Promise<StoredList> => {
-    const response = await requestMember(new URL(`${of.peerUrls[0]}/members`), { timeoutMs: TIMEOUT_MS, tls });
-    const clusterId = String(response.headers['x-etcd-cluster-id']);
-    return { of, clusterId, members: parseMembers(await text(response)) };
+  const ask = async (of: ClusterMember): Promise<StoredList[]> => {
+    const response = await askList(of.peerUrls[0]!, tls);
+    return response === null ? [] : [{ ...response, of }];
   };
-  const answers = await Promise.allSettled(members.filter(hasData).map(ask));
-  return answers.flatMap((answer) =>
-    answer.status === 'fulfilled' && answer.value.members.length > 0 ? [answer.value] : [],
-  );
+  return (await Promise.all(members.filter(hasData).map(ask))).flat();
 }
 
 /** The IDs are numbers of 64 bits, which JSON.parse would round. */
@@ -63,15 +90,17 @@ export function largestClusters(clusterIds: readonly string[]): string[] {
 /**
  * Compares the file with the cluster that most members belong to. A member's list may be out of date, so the list that is closest to the file counts.
  * @param lists at least one
+ * @param isOld whether a member has data
  */
 export function compareMembers(
   config: ClusterConfig,
   lists: readonly StoredList[],
-): { list: StoredList; mismatches: Mismatch[] } {
+  isOld: (member: ClusterMember) => boolean = hasData,
+): Comparison {
   const largest = largestClusters(lists.map(({ clusterId }) => clusterId));
   const [best] = lists
     .filter(({ clusterId }) => largest.includes(clusterId))
-    .map((list) => ({ list, mismatches: mismatchesWith(config, list, lists) }))
+    .map((list) => ({ list, mismatches: mismatchesWith(config, list, lists, isOld) }))
     .sort((a, b) => a.mismatches.length - b.mismatches.length);
   return best!;
 }
@@ -80,16 +109,31 @@ export function isSameMember({ peerUrls }: ClusterMember, { peerURLs }: StoredMe
   return peerUrls.some((url) => peerURLs.some((other) => canonicalUrl(url) === canonicalUrl(other)));
 }
 
-function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly StoredList[]): Mismatch[] {
+/** Whether the file gives a member the peer URL that the data has for it. A member with a new name is known by its URL. */
+export function isInPlace(member: ClusterMember, list: readonly StoredMember[]): boolean {
+  const named = list.find(({ name }) => name === member.name);
+  return (named === undefined ? list : [named]).some((stored) => isSameMember(member, stored));
+}
+
+function hasRun({ clientURLs = [] }: StoredMember): boolean {
+  return clientURLs.length > 0;
+}
+
+function mismatchesWith(
+  config: ClusterConfig,
+  list: StoredList,
+  all: readonly StoredList[],
+  isOld: (member: ClusterMember) => boolean,
+): Mismatch[] {
   const found: Mismatch[] = [];
   const endpoints = all.filter(({ clusterId }) => clusterId === list.clusterId).flatMap(({ of }) => of.clientUrls);
-  const access = `--endpoints ${shellWord(endpoints.join())}${config.tlsFlags ? ` ${config.tlsFlags}` : ''}`;
+  const access = `--endpoints ${shellWord([...new Set(endpoints)].join())}${config.tlsFlags ? ` ${config.tlsFlags}` : ''}`;
   const unclaimed = new Set(list.members);
   for (const member of config.members) {
     const { name, dataDir } = member;
     const urls = member.peerUrls.join();
     const byUrl = list.members.find((stored) => isSameMember(member, stored));
-    const stored = (hasData(member) ? list.members.find((one) => one.name === name) : undefined) ?? byUrl;
+    const stored = (isOld(member) ? list.members.find((one) => one.name === name) : undefined) ?? byUrl;
     if (stored !== undefined) unclaimed.delete(stored);
     const add = `"keel cluster add ${name}"`;
     let advice: string | null = null;
@@ -99,7 +143,7 @@ function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly S
       advice = `${name} is not a member of the cluster. To make it one, run ${add}`;
     } else if (stored !== byUrl) {
       advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or make the file name exactly the cluster's members, so that the next start moves it`;
-    } else if (stored.name && !hasData(member)) {
+    } else if (hasRun(stored) && !isOld(member)) {
       advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ${stored.id} ${access}" and ${add}`;
     }
     if (advice !== null) found.push({ member, advice });

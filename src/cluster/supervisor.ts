@@ -9,17 +9,18 @@ import { LocalMembers } from './local-members.js';
 import type { Exit, ProcessState } from './member-process.js';
 import { add, remove } from './membership.js';
 import { restart } from './restart.js';
-import { mustNotRun, OwnRunFile, runFilePath } from './run-file.js';
+import { OwnRunFile, runFilePath } from './run-file.js';
 import type { LogSubject } from './short-lines.js';
-import { Startup } from './startup.js';
+import type { ReadData } from './start-facts.js';
+import { mustBeStartable, Startup } from './startup.js';
 import { StatusNews, statusLine } from './status.js';
-import type { PortClaim } from './taken-ports.js';
-import { claimsOf, takenPorts } from './taken-ports.js';
 
 export interface SupervisorOptions {
   /** Program and first arguments that run a member, before the flags of `server`. */
   readonly command: readonly string[];
   readonly write: (line: string) => void;
+  /** Reads the directory of a stopped member. Without it, the start cannot move members to new peer URLs. */
+  readonly readData?: ReadData;
   /** Reads the file again, and gives its members the TLS of the running cluster. By default the configuration stays. */
   readonly reread?: (running: ClusterConfig) => ClusterConfig;
   /** Stops the clients in this process, while the members still serve them. */
@@ -63,7 +64,7 @@ export class Supervisor {
     this.#members = new LocalMembers(config, options.command, {
       onLine: (name, line) => {
         // Members warn of their peers throughout a stop.
-        const isQuiet = this.#stopping !== null || this.#startup.handles(line);
+        const isQuiet = this.#stopping !== null || this.#startup.handles(name, line);
         if (!isQuiet || !line.startsWith('{"level":"warn"')) options.write(`${name.padEnd(width)} | ${line}`);
       },
       onExit: (name, exit, was) => this.#onExit(name, exit, was),
@@ -80,14 +81,12 @@ export class Supervisor {
 
   /**
    * @returns false if stop() was called before the members were started
-   * @throws Error if a cluster is running on the folder or a port is in use; nothing is started then
+   * @throws Error if a cluster is running on the directory, or the start is rejected; nothing is started then
    */
   async start(): Promise<boolean> {
     const { config } = this.#members;
     const { dataDir, file } = config;
-    await mustNotRun(dataDir);
-    const taken = await takenPorts(claimsOf(config));
-    if (taken.length > 0) throw new Error(portsTaken(taken, file));
+    const plan = await mustBeStartable(config, this.#options.readData ?? (() => null));
     const token = randomBytes(16).toString('hex');
     const { port, server } = await listenControl(token, (request) => this.#control(request));
     try {
@@ -104,7 +103,7 @@ export class Supervisor {
     } finally {
       if (this.#server === null) server.close();
     }
-    this.#admitted = this.#startup.run().catch((err: Error) => {
+    this.#admitted = this.#startup.run(plan).catch((err: Error) => {
       this.#fail(err.message);
       return [];
     });
@@ -252,12 +251,4 @@ export class Supervisor {
     this.#server?.close();
     this.#ended(this.#failed);
   }
-}
-
-function portsTaken(taken: readonly PortClaim[], file: string): string {
-  const list = taken.map(({ address, by }) => `${address} (${by})`).join(', ');
-  return (
-    `in use by another program: ${list}. It may be an etcd, or a cluster that was started in another directory: stop it, or ` +
-    `change the ports in ${file}. No member was started`
-  );
 }

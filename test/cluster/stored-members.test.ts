@@ -40,7 +40,7 @@ test.each<[string, Record<string, number>, RegExp[]]>([
 ])('beside the data of a and b, a file with %s', (_, ports, advice) => {
   for (const name of ['a', 'b']) mkdirSync(join(dir, name, 'member'), { recursive: true });
   const config = configOf(Object.entries(ports).map(([name, port]) => memberOf(name, port)));
-  const members = ['a', 'b'].map((name, i) => ({ name, peerURLs: [url(i + 1)] }));
+  const members = ['a', 'b'].map((name, i) => ({ name, peerURLs: [url(i + 1)], clientURLs: [url(0)] }));
   const { mismatches } = compareMembers(config, [{ of: config.members[0]!, clusterId: '1', members }]);
   expect(mismatches.map((one) => one.advice)).toEqual(advice.map((text) => expect.stringMatching(text)));
 });

@@ -3,7 +3,13 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RealDisk } from '../../../base/env/disk/real-disk.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
-import { findCluster, logFilePath, mustNotServeDeletedData, runFilePath } from '../../../cluster/index.js';
+import {
+  findCluster,
+  logFilePath,
+  mustNotServeDeletedData,
+  runFilePath,
+  tokenFilePath,
+} from '../../../cluster/index.js';
 import { lockFile, ownPaths } from '../../../store/embed/offline.js';
 import { processIo } from '../../../tools/terminal/io.js';
 import { readLine } from '../../../tools/terminal/password.js';
@@ -78,6 +84,7 @@ function pathsOf({ dataDir, members }: ClusterConfig): string[] {
     ...members.flatMap(({ dataDir, flags }) => ownPaths(disk, { dataDir, walDir: flags['wal-dir'] ?? '' })),
     ...(storeKeys.every(existsSync) ? storeKeys : []),
     ...(hasOwnKube ? [...keyFiles(join(kube, 'pki'), KUBE_KEYS), join(kube, 'admin.kubeconfig')] : []),
+    tokenFilePath(dataDir),
     logFilePath(dataDir),
     runFilePath(dataDir),
   ];

@@ -3,7 +3,15 @@ import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requireNode } from '../../../base/release/node-version.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
-import { loadClusterConfig, logFilePath, Supervisor, writeDefaultConfig } from '../../../cluster/index.js';
+import {
+  hasData,
+  loadClusterConfig,
+  logFilePath,
+  mustBeStartable,
+  mustNotRun,
+  Supervisor,
+  writeDefaultConfig,
+} from '../../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../../tools/terminal/stop-signals.js';
 import { FlagError } from '../../common/flags.js';
 import { outliveReaders } from '../closed-pipes.js';
@@ -15,6 +23,7 @@ import { KUBE_NODES, newSizeOf } from './command-line.js';
 import { detach, reportRefusal, reportToStarter, takeDetachedMark } from './detach.js';
 import { appendToLog, openLog, show } from './output.js';
 import { pasteable, programPath } from './pasteable.js';
+import { readData } from './read-data.js';
 
 /** The Kubernetes API may never stop if its store has no quorum. */
 const KUBE_STOP_MS = 60_000;
@@ -42,8 +51,17 @@ export async function up(line: CommandLine, args: readonly string[]): Promise<vo
     );
   }
   const isDetached = takeDetachedMark();
-  if (flags.has('detach') && !isDetached) await detach(config, args);
-  else await supervise(config, { hasTls: flags.has('tls'), kube, isDetached });
+  if (!flags.has('detach') || isDetached) return supervise(config, { hasTls: flags.has('tls'), kube, isDetached });
+  // Decide here too, because a rejected start must not empty the log of the last run.
+  await mustNotRun(config.dataDir);
+  const tls = hasCertificates(config) && config.members.some(hasData) ? await import('../cluster-tls.js') : null;
+  await mustBeStartable(tls?.secured(config).config ?? config, readData);
+  await detach(config, args);
+}
+
+/** A cluster created with TLS keeps it: its members know each other by https URLs. */
+function hasCertificates({ dataDir }: ClusterConfig): boolean {
+  return existsSync(join(dataDir, 'pki', 'etcd'));
 }
 
 /** @throws FlagError */
@@ -67,8 +85,7 @@ interface UpOptions {
 
 async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpOptions): Promise<void> {
   const { file, dataDir } = plain;
-  // A cluster created with TLS keeps it: its members know each other by https URLs.
-  const tls = hasTls || existsSync(join(dataDir, 'pki', 'etcd')) ? await import('../cluster-tls.js') : null;
+  const tls = hasTls || hasCertificates(plain) ? await import('../cluster-tls.js') : null;
   const removeUnusedCertificates = tls?.certificateRemover(plain);
   const { config = plain, kubeFlags = [], note } = tls?.secured(plain) ?? {};
   const hasLog = process.stdout.isTTY === true;
@@ -82,6 +99,7 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   const supervisor: Supervisor = new Supervisor(config, {
     command: [process.execPath, programPath('keel'), 'server'],
     write,
+    readData,
     reread: (running) => tls?.securedAs(running, loadConfig(file)) ?? loadConfig(file),
     beforeStop: () => Promise.race([api.then((running) => running?.stop()), sleep(KUBE_STOP_MS)]),
     isDetached,

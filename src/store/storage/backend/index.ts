@@ -14,4 +14,4 @@ export { UNKNOWN_HASH } from './state-hash.js';
 export type { StoreBuilder } from './store-builder.js';
 export type { StoredBackend } from './stored-backend.js';
 export type { ReadOnlyStore, StoredRows } from './stored-rows.js';
-export { checkedCounters, readOnlyStore, storedRow, withValues } from './stored-rows.js';
+export { bucketRows, checkedCounters, readOnlyStore, storedRow, withValues } from './stored-rows.js';

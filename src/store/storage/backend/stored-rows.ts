@@ -5,7 +5,7 @@ import { COUNTERS_ROW, checkNumbers, NUMBERS_GTE, NUMBERS_LT, parseCounters } fr
 import { BackendError } from './errors.js';
 import type { PinCounters } from './pin.js';
 import { pinStore } from './pin.js';
-import { rowKey, unsealed } from './row.js';
+import { bucketEnd, rowKey, unsealed } from './row.js';
 import { decodePointer, valuePath } from './values/pointer.js';
 
 /** Yields the rows of a closed store with gte <= key < lt, in order and as they are stored: with bucket byte and checksum. */
@@ -42,6 +42,14 @@ export function withValues(disk: Disk, dir: string, rows: StoredRows, onError?: 
 export function storedRow(rows: StoredRows, key: Buffer): Buffer | undefined {
   const [row] = rows(key, Buffer.concat([key, Buffer.alloc(1)]));
   return row?.[1];
+}
+
+/** Reads all rows of a small bucket, with etcd's own keys and values. @throws BackendError */
+export function bucketRows(rows: StoredRows, bucket: number): KvRow[] {
+  return [...rows(Buffer.from([bucket]), bucketEnd(bucket))].map(([key, value]) => [
+    key.subarray(1),
+    unsealed(key, value),
+  ]);
 }
 
 /** Reads the counters, and checks that no flush is missing. @throws BackendError */

@@ -3,7 +3,7 @@ export type { WalCursor } from './cursor.js';
 export { WalError, type WalErrorCode } from './errors.js';
 export { scanForeignLog } from './foreign.js';
 export { isTemporary, segmentsAmong } from './format.js';
-export { endOfEarlyCopy, provenLastIndex, readLoggedMembers } from './inspect.js';
+export { endOfEarlyCopy, provenLastIndex, readEntriesAfter, readLoggedMembers } from './inspect.js';
 export { readMark } from './mark.js';
 export { readOwner } from './open.js';
 export type { WalContent, WalCut, WalOpened, WalOptions, WalPoint, WalPromise } from './types.js';

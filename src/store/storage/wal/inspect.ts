@@ -14,6 +14,7 @@ import { pathIn, segmentsAmong } from './format.js';
 import { readMark } from './mark.js';
 import { readLog, readLogWith } from './open.js';
 import { SegmentReader } from './segment-reader.js';
+import type { WalPoint } from './types.js';
 
 /** The records of a log that tell who the members are. */
 export interface LoggedMembers {
@@ -104,4 +105,14 @@ export function provenLastIndex(disk: Disk, dir: string, markFile: string): numb
   if (mark === null) throw new WalError('ERR_WAL_ROT', 'the mark is missing or damaged', markFile);
   if (uncertain) throw new WalError('ERR_WAL_ROT', 'an earlier start has found the end of the log damaged', dir);
   return replay.lastIndex;
+}
+
+/**
+ * Reads the entries after `from`, and the stored commit index. It ignores the mark, so it also reads the copy of a running member's log.
+ * @throws WalError
+ */
+export function readEntriesAfter(disk: Disk, dir: string, from: WalPoint): { entries: Entry[]; commit: number } {
+  const { replay } = readLogWith(disk, dir, from, 0, null);
+  replay.settle();
+  return { entries: replay.entries, commit: replay.hardState?.commit ?? 0 };
 }
