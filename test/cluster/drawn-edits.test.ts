@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { freePorts } from '../support/network/ports.js';
+import { freePorts, isListening } from '../support/network/ports.js';
 import { until } from '../support/time/until.js';
 import { defaultSeed, TESTS_ALL } from '../support/vitest/slow.js';
 import { needsSystem } from '../support/vitest/systems.js';
@@ -79,6 +79,9 @@ async function killAll(cluster: LocalCluster): Promise<void> {
   const pids = code === 0 ? [...text.matchAll(/"pid": (\d+)/g)].map(([, pid]) => Number(pid)) : [];
   for (const pid of pids) if (processState(pid) !== 'gone') process.kill(pid, 'SIGKILL');
   await until(() => pids.every((pid) => processState(pid) === 'gone'), 'the killed processes to exit');
+  // Linux closes the sockets of a killed process only after it has emptied its command line.
+  const urls = entriesOf(cluster).flatMap(({ listenClientUrls, listenPeerUrls }) => [listenClientUrls, listenPeerUrls]);
+  await until(async () => !(await Promise.all(urls.map(isListening))).includes(true), 'their ports to close');
 }
 
 interface Turn {

@@ -1,10 +1,15 @@
 // @module-tag extended
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { freePorts } from '../support/network/ports.js';
+import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
+import { until } from '../support/time/until.js';
 import { needsSystem } from '../support/vitest/systems.js';
+import { needs } from '../support/vitest/tiers.js';
 import { LocalCluster } from './local-cluster.js';
 
 interface Entry {
@@ -97,6 +102,26 @@ describe('a local cluster whose file was edited', needsSystem('linux'), () => {
     await cluster.ok('up -d');
     await expectServes(cluster);
   });
+
+  test.for(['this release', '0.11.0'])(
+    'finishes a first start of %s that was interrupted, and then follows new ports',
+    needs('keel-0.11.0'),
+    async (release) => {
+      await using cluster = await LocalCluster.of(['a', 'b', 'c']);
+      const program = release === '0.11.0' ? findProgram('keel-0.11.0')! : KEEL_PROGRAM;
+      const up = spawn(process.execPath, [program, 'cluster', 'up'], { cwd: cluster.dir, stdio: 'ignore' });
+      const exited = once(up, 'exit');
+      const hasLog = (name: string) => existsSync(join(cluster.dir, 'data', name, 'member', 'wal'));
+      await until(() => ['a', 'b', 'c'].some(hasLog), 'a member to found the cluster').finally(() => up.kill());
+      await exited;
+      await cluster.ok('up -d');
+      await ctl(cluster, 'put key kept');
+      await cluster.ok('stop');
+      setEntries(cluster, await withNewPorts(entriesOf(cluster)));
+      await cluster.ok('up -d');
+      await expectServes(cluster);
+    },
+  );
 
   test('says that it is empty, and where the old data is, if all members have new names', async () => {
     await using cluster = await stoppedWithKey(['a']);
