@@ -18,6 +18,9 @@ test.each<[string, string, string | undefined, number, string]>([
     2,
     'endpoint "localhost" has no port: write localhost:2379\n',
   ],
+  ['a list in brackets', '--endpoints=[127.0.0.1:2379] get a', undefined, 2, 'no brackets: write 127.0.0.1:2379\n'],
+  ['a longer one', '--endpoints=[a:1,[::1]:2] get a', undefined, 2, 'no brackets: write a:1,[::1]:2\n'],
+  ['an IPv6 address', '--endpoints=[::1] get a', undefined, 2, 'has no port: write [::1]:2379\n'],
   [
     'a flag within txn',
     'txn',

@@ -18,6 +18,8 @@ export class Context {
   readonly dash: number;
   /** Flags and arguments as given, without the command's name. */
   readonly rawArgs: readonly string[];
+  /** Is called when the command first prepares a client for its endpoints. A command that only reads a file never does. */
+  onFirstClient: ((tls: TlsOptions | null) => void) | null = null;
   #client: KeelClient | null = null;
   #printer: Printer | null = null;
   #discovered: string[] = [];
@@ -97,6 +99,10 @@ export class Context {
     const token = other === undefined ? flags.string('auth-jwt-token') : '';
     const auth = token === '' ? credentials(flags, prefix) : null;
     const tls = tlsOptions(flags, prefix);
+    if (other === undefined) {
+      this.onFirstClient?.(tls);
+      this.onFirstClient = null;
+    }
     return {
       endpoints,
       dialTimeoutMs: Math.max(0, flags.duration('dial-timeout')),

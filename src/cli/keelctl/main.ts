@@ -33,6 +33,11 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   }
   if (!maybeApplyEnv(flags, path, io)) return Exit.ERROR;
   const context = new Context(flags, io, parsed.dash, found.rest);
+  let cancelCheck = (): void => {};
+  if (io.isTerminal) {
+    const { reportUnreachable } = await import('./unreachable.js');
+    context.onFirstClient = (tls) => (cancelCheck = reportUnreachable(context, tls));
+  }
   try {
     if (!OFFLINE.includes(path[1]?.name ?? '')) {
       await context.discover();
@@ -47,6 +52,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
     if (fail.text !== null) io.err(`Error: ${fail.text}\n`);
     return LOGIN_FAILED.includes(fail.text ?? '') ? Exit.BAD_CONNECTION : fail.exitCode;
   } finally {
+    cancelCheck();
     await context.close();
   }
 }

@@ -2,8 +2,8 @@ import * as wire from '../../base/wire/index.js';
 import { GrpcDialer } from '../../client/index.js';
 import type { Context } from '../common/context.js';
 
-const PROBE_MS = 1000;
-const DIALING = {
+export const PROBE_MS = 1000;
+export const DIALING = {
   dialTimeoutMs: PROBE_MS,
   keepaliveTimeMs: 10_000,
   keepaliveTimeoutMs: PROBE_MS,

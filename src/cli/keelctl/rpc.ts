@@ -2,6 +2,7 @@ import { setLongTimeout } from '../../base/util/time/timeout.js';
 import type * as wire from '../../base/wire/index.js';
 import { KeelError } from '../../client/index.js';
 import { Exit, Fail } from '../../tools/terminal/fail.js';
+import { fitTo } from '../../tools/terminal/fit.js';
 import type { Context } from '../common/context.js';
 import { statusText } from '../common/context.js';
 
@@ -61,7 +62,9 @@ async function logLastFailure<T>(context: Context, promise: Promise<T>): Promise
         caller: 'cli/keelctl/rpc.ts',
         msg: 'last attempt failed',
       };
-      context.io.err(`${JSON.stringify({ ...line, error: statusText(err.cause) })}\n`);
+      const { io } = context;
+      if (io.isTerminal) io.err(fitTo(process.stderr, `keelctl: ${line.msg}: ${err.cause.message}\n`));
+      else io.err(`${JSON.stringify({ ...line, error: statusText(err.cause) })}\n`);
     }
     throw err;
   }

@@ -1,3 +1,5 @@
+import { adviceOnBrackets } from './endpoint.js';
+
 /** Extracts the reason from grpc-js' text for a failed connection, without error class and time. */
 const REASON =
   /^No connection established\. Last error: (?:\w*Error(?: \[\w+\])?: )?(.*?)(?: \([\d:.TZ-]+\))?\.? Resolution note: .*$/s;
@@ -32,7 +34,8 @@ const OVER_TLS: readonly (readonly [RegExp, string])[] = [
 export function connectError(details: string, endpoint: string, secure: boolean): string {
   const given = (REASON.exec(details)?.[1] ?? details).replace(OPENSSL, '$1');
   const reason = PLAINER.reduce((text, [pattern, plain]) => text.replace(pattern, plain), given);
-  return `no connection to ${endpoint}: ${reason}${hint(reason, secure)}`;
+  // With TLS the port is optional, so `[127.0.0.1:2379]` has passed for a host.
+  return `no connection to ${endpoint}: ${adviceOnBrackets(endpoint) ?? reason + hint(reason, secure)}`;
 }
 
 function hint(reason: string, secure: boolean): string {

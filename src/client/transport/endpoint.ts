@@ -57,5 +57,23 @@ export function checkEndpoints(endpoints: readonly string[], tls: boolean): void
       problem = err as TypeError;
     }
   }
-  throw problem;
+  const advice = adviceOnBrackets(endpoints.join());
+  throw advice === null ? problem : new TypeError(advice);
+}
+
+/** The help of etcdctl and keelctl shows a list as `[a:2379,b:2379]`, and people copy that. @returns null for any other text */
+export function adviceOnBrackets(list: string): string | null {
+  const inner = /^\s*\[(.+)\]\s*$/.exec(list)?.[1]?.replace(/["']/g, '') ?? '';
+  const endpoints = inner.split(/[\s,]+/).filter((endpoint) => endpoint !== '');
+  if (endpoints.length === 0 || !endpoints.every(isEndpoint)) return null;
+  return `endpoints take no brackets: write ${endpoints.map(withoutUser).join()}`;
+}
+
+function isEndpoint(text: string): boolean {
+  try {
+    parseEndpoint(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
