@@ -26,7 +26,7 @@ const LEFT_OUT = ['level', 'ts', 'caller', 'msg', 'local-member-id', 'urls', 'st
 const FIRST = ['remote-peer-id', 'error', 'time spent', 'took', 'response type', 'request'];
 
 /** These warnings are the expected result of an injected fault, at any member. */
-const EFFECTS_ON_CLUSTER = [
+export const EFFECTS_ON_CLUSTER = [
   'no leader',
   'member has no leader',
   'not serving clients yet',
@@ -40,7 +40,7 @@ const EFFECTS_ON_CLUSTER = [
   'apply request took too long',
 ];
 /** These warnings are expected only at the member that has the fault. */
-const EFFECTS_ON_MEMBER = ['the main thread is busy', 'the disk of the log hangs', 'slow fdatasync'];
+export const EFFECTS_ON_MEMBER = ['the main thread is busy', 'the disk of the log hangs'];
 
 export class ShortLines {
   readonly #names = new Map<string, string>();

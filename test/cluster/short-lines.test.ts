@@ -1,6 +1,10 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ShortLines } from '../../src/cluster/index.js';
+import { EFFECTS_ON_CLUSTER, EFFECTS_ON_MEMBER } from '../../src/cluster/short-lines.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 
 const IDS = { a: '8ddab73534be950c', b: '19a15fb018bb76d8', c: 'ffbac16c2fd8f644' };
 const struck = (...names: string[]) =>
@@ -62,4 +66,16 @@ test('no text makes a warning wrap, or sends a control character to the terminal
     },
   );
   fc.assert(property);
+});
+
+test('each warning that a fault hides begins a message in the source of the members', () => {
+  const store = join(REPO_ROOT, 'src', 'store');
+  const sources = readdirSync(store, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => readFileSync(join(store, file), 'utf8'))
+    .filter((source) => source.includes('.warn('))
+    // Of a choice between two words within a message, the first one counts.
+    .map((source) => source.replace(/(?<= )\$\{\w+ \? '(\w+)' : '\w+'\}/g, '$1'));
+  const isLogged = (start: string) => sources.some((source) => new RegExp(`['\`]${start}`).test(source));
+  expect([...EFFECTS_ON_CLUSTER, ...EFFECTS_ON_MEMBER].filter((start) => !isLogged(start))).toEqual([]);
 });
