@@ -14,16 +14,16 @@ showAs('keel');
 const isEtcd = isStartedAs('etcd');
 
 const COMMANDS = [
-  ['server', '[flags]', 'start a member; also plain "keel --name ..." with etcd\'s own flags'],
-  ['init', 'DIR ...', 'write a cluster for production, with TLS, users and a backup: DIR NAME=HOST...'],
-  ['try', '[flags]', 'try Keel on the data of a running etcd, as a temporary learner'],
-  ['cluster', 'COMMAND', 'the local cluster of cluster.config.json'],
-  ['kube', '[flags]', 'a Kubernetes API for kubectl, on a member of its own or on any etcd v3'],
-  ['bench', '[flags]', 'measure writes: of three members that it starts, beside an etcd, or of a running cluster'],
+  ['server', '[flags]', 'start a member with etcd\'s flags; "server" is optional'],
+  ['init', 'DIR ...', 'write a production cluster with TLS, users and a backup'],
+  ['try', '[flags]', 'try Keel as a temporary learner of a running etcd'],
+  ['cluster', 'COMMAND', 'run the local cluster of cluster.config.json'],
+  ['kube', '[flags]', 'serve a Kubernetes API on its own member or any etcd v3'],
+  ['bench', '[flags]', 'measure the throughput and latency of writes'],
   ['ui', '[URL...]', 'serve the web UI for a running etcd'],
-  ['envtest', 'DIR', 'write the binaries with which envtest tests operators on Keel'],
-  ['sim', '[flags]', 'the simulator: production code under every fault, from one seed'],
-  ['completion', 'SHELL', 'print the completion script for bash, zsh, fish or powershell'],
+  ['envtest', 'DIR', "write envtest's binaries, to test operators on Keel"],
+  ['sim', '[flags]', 'simulate clusters under faults, from one seed'],
+  ['completion', 'SHELL', 'print completions for bash, zsh, fish or powershell'],
   ['version', '', 'print the version'],
 ].map(([name = '', args, short = '']) => ({ name, use: `${name} ${args}`, short }));
 
@@ -99,5 +99,6 @@ async function unknown(word: string): Promise<string> {
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`
     : didYouMean(word, [...COMMANDS.map(({ name }) => name), 'help']);
-  return `Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`;
+  const { withProgramPaths } = await import('./common/hints.js');
+  return withProgramPaths(`Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`);
 }

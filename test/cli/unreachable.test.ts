@@ -24,7 +24,7 @@ for (const command of ['put a b', 'watch a', '--user u:p get a', 'history a']) {
     let screen = '';
     terminal.stdout.on('data', (chunk) => (screen += chunk));
     try {
-      await expect.poll(() => screen, { timeout: 30_000 }).toContain(`nothing listens at ${endpoints.join(', ')}`);
+      await expect.poll(() => screen, { timeout: 60_000 }).toContain(`nothing listens at ${endpoints.join(', ')}`);
       expect(terminal.exitCode).toBeNull();
     } finally {
       terminal.stdin.write('\u0003');

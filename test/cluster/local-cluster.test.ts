@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { freePorts } from '../support/network/ports.js';
 import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { until } from '../support/time/until.js';
 import { needsSystem } from '../support/vitest/systems.js';
+import { withShortHints } from './local-cluster.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-local-'));
 const configFile = join(dir, 'cluster.config.json');
@@ -29,7 +31,7 @@ function keel(
       { cwd: dir, env: { ...process.env, ...env } },
       (err, stdout, stderr) => {
         const code = err === null ? 0 : typeof err.code === 'number' ? err.code : -1;
-        resolve({ code, stdout, stderr });
+        resolve({ code, stdout, stderr: withShortHints(stderr) });
       },
     );
   });

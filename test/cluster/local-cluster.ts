@@ -13,10 +13,15 @@ export interface Ran {
   readonly text: string;
 }
 
+/** A hint has the path of its program, unless that is on the PATH. test/cli/hints.test.ts checks those paths. */
+export function withShortHints(text: string): string {
+  return text.replace(/"node [^"]*?\b(keel|keelctl)\.js'? /g, '"$1 ');
+}
+
 export function runIn(cwd: string, program: string, args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
     const child = execFile(program, args, { cwd, maxBuffer: 1 << 26 }, (err, stdout, stderr) =>
-      resolve({ code: err === null ? 0 : Number(err.code ?? -1), text: stdout + stderr }),
+      resolve({ code: err === null ? 0 : Number(err.code ?? -1), text: withShortHints(stdout + stderr) }),
     );
     child.stdin?.end();
   });

@@ -6,11 +6,11 @@ import { KEEL_PROGRAM, onPath } from '../support/programs/binaries.js';
 import { skipFor } from '../support/vitest/tiers.js';
 import { LocalCluster } from './local-cluster.js';
 
-const [COLUMNS, ROWS] = [100, 24];
+const [COLUMNS, ROWS] = [80, 24];
 const PATIENT = { timeout: 60_000 };
 
 test(
-  "the README's election fits on a terminal of 100 columns and 24 rows, and the log has the members' JSON",
+  "the README's election fits on a terminal of 80 columns and 24 rows, and the log has the members' JSON",
   skipFor(!(process.platform === 'linux' && onPath('script')) && 'needs script of util-linux'),
   async () => {
     await using cluster = await LocalCluster.of(['infra1', 'infra2', 'infra3']);
@@ -36,9 +36,9 @@ test(
       lines.reduce((rows, line) => rows + Math.ceil(line.length / COLUMNS), 0),
       screen,
     ).toBeLessThanOrEqual(ROWS);
-    const warnings = lines.filter((line) => !line.startsWith('keel: '));
-    expect(warnings.filter((line) => line.includes('ETCD_MISTYPED'))).toHaveLength(3);
-    for (const warning of warnings) expect(warning).toMatch(/^(?=.{1,100}$)\d\d:\d\d:\d\d infra\d /);
+    const warnings = lines.filter((line) => !/^(keel:| ) /.test(line));
+    expect(warnings.filter((line) => line.includes('unrecognized environment variable'))).toHaveLength(3);
+    for (const warning of warnings) expect(warning).toMatch(/^(?=.{1,80}$)\d\d:\d\d:\d\d infra\d /);
     expect(lines.slice(lines.findIndex((line) => line.includes('is cut'))).join()).not.toContain('remote peer');
   },
 );

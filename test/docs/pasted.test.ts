@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
 import type { PASTED_PAGES, Step } from '../support/docs/docs.js';
-import { stepsOf } from '../support/docs/docs.js';
+import { stepsOf, TUTORIAL } from '../support/docs/docs.js';
 import { run } from '../support/docs/docs-shell.js';
-import { REPO_ROOT } from '../support/programs/binaries.js';
-import { needs } from '../support/vitest/tiers.js';
+import { onPath, REPO_ROOT } from '../support/programs/binaries.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const TIMEOUT = { timeout: 600_000 };
 
@@ -62,25 +62,37 @@ test('the README has at most 800 words', () => {
   expect(readFileSync(join(REPO_ROOT, 'README.md'), 'utf8').match(/\S+/g)!.length).toBeLessThanOrEqual(800);
 });
 
-test('the commands of the README do what it says', { ...needs('kubectl'), ...TIMEOUT }, async () => {
+const [COLUMNS, ROWS] = [80, 24];
+const IN_TERMINAL = skipFor(!(process.platform === 'linux' && onPath('script')) && 'needs script of util-linux');
+/** Long lines that are not Keel's to break: npm's echo of a script, kubectl's progress, and commands that must stay whole to be pasted. */
+const MAY_WRAP = /^> |^Waiting for deployment |^ +npm run test:faults -- |^keel: export KUBECONFIG=\S+$/;
+
+test('the README and then the tutorial do what they say, and no routine line wraps at 80 by 24', {
+  ...needs('kubectl'),
+  ...IN_TERMINAL,
+  ...TIMEOUT,
+}, async () => {
   const steps = adaptedSteps('README.md', {
     'npm start': {
       runs: (line) =>
-        `${line} -- ${OWN_CLUSTER} >start.log 2>&1 &\nuntil grep -s 'keel: leader' start.log; do sleep 0.2; done; cat start.log`,
+        `${line} -- ${OWN_CLUSTER} &\nuntil grep -qs 'keel: leader' data/cluster.run.log; do sleep 0.2; done`,
       prints: ['... open http://127.0.0.1:2379/ui/'],
     },
-    'sleep 5': { runs: () => "until keel cluster status | grep '^leader'; do sleep 0.2; done" },
-    'node dist/cli/keel.js cluster status': { prints: ['leader infra... is cut from the others'] },
+    'node dist/cli/keel.js cluster cut leader': { prints: ['... "node dist/cli/keel.js cluster heal" ends that'] },
+    'sleep 5': { runs: () => "until keel cluster status | grep -q '^leader'; do sleep 0.2; done" },
+    'node dist/cli/keel.js cluster status': {
+      prints: ['leader infra...', '...faults: infra... is cut from the others'],
+    },
     'node dist/cli/keel.js cluster heal': { prints: ['all faults have ended'] },
     'node dist/cli/keelctl.js put /app/greeting hello': {
       runs: (line) => `export ETCDCTL_ENDPOINTS=127.0.0.1:2379\n${line}`,
     },
     'node dist/cli/keelctl.js get /app/greeting': { prints: ['hello'] },
     'node dist/cli/keelctl.js history /app/greeting': { prints: ['revision ... created /app/greeting'] },
-    'node dist/cli/keelctl.js member list': { prints: ['..., started, infra3, ...'] },
+    'node dist/cli/keelctl.js ls /app/': { prints: ['/app/greeting'] },
     'npm run test:faults': {
       runs: (line) => `${line} -- --seed 1 --runs 1`,
-      prints: ['PASSED: 1 runs of whole clusters ... simulated time ... Nor did 9 runs ...'],
+      prints: ['PASSED: 1 runs of whole clusters ...', '... simulated time ...', '... Nor did 9 runs ...'],
     },
     [PLANT]: { runs: onOneCore, prints: ['the watch of ... gets a wrong response'] },
     'node dist/cli/keel.js bench': {
@@ -90,7 +102,19 @@ test('the commands of the README do what it says', { ...needs('kubectl'), ...TIM
     'npm start -- --detach --kube': { runs: (line) => `${line} ${OWN_CLUSTER} --kube-secure-port=0` },
     'kubectl rollout status deployment/web': { prints: ['deployment "web" successfully rolled out'] },
   });
-  await run([...CLONE, ...steps]);
+  const help = setupStep('keel --help; keel cluster --help');
+  const tutorial = [setupStep('unset ETCDCTL_ENDPOINTS'), ...stepsOf(TUTORIAL)];
+  // The reader of the README has no keel on the PATH, and the tutorial makes it a function.
+  const noKeel = setupStep('rm .bin/keel; keel() { node dist/cli/keel.js "$@"; }');
+  await run([...CLONE, noKeel, ...steps, help, ...tutorial], {
+    columns: COLUMNS,
+    rows: ROWS,
+    read({ block }, lines) {
+      if (block.page === TUTORIAL) return;
+      expect.soft(lines.filter((line) => line.length > COLUMNS && !MAY_WRAP.test(line))).toEqual([]);
+      if (block.text.startsWith('npm start')) expect.soft(lines.length, lines.join('\n')).toBeLessThanOrEqual(ROWS);
+    },
+  });
 });
 
 test('the commands of docs/store/keelctl.md print what it shows', TIMEOUT, async () => {

@@ -1,4 +1,5 @@
 /** `npm run test:faults`: property-based fault tests in layers, from raft alone to whole clusters, see src/sim/README.md. */
+
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { faultOf } from '../../src/sim/selftest/faults/registry.js';
@@ -7,6 +8,7 @@ import { DIVERGENCE_MUTANTS } from '../../src/sim/selftest/mutants/divergence.js
 import { mutantNamed } from '../../src/sim/selftest/mutants/index.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
 import { hours } from '../../src/sim/selftest/runner/coverage.js';
+import { fitTo } from '../../src/tools/terminal/fit.js';
 import type { Counts, LayerOptions } from '../faults/search/layer.js';
 import type { LayerName } from '../faults/search/layers.js';
 import { LAYER_NAMES, LAYERS } from '../faults/search/layers.js';
@@ -84,7 +86,7 @@ function chooseLayers(only: readonly string[], { kinds, mutants }: LayerOptions)
   return layers;
 }
 
-const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${fitTo(process.stdout, line)}\n`);
 
 function verdictOf(passed: ReadonlyMap<LayerName, Counts>): string {
   const all = [...passed.values()].reduce((sum, { runs = 0 }) => sum + runs, 0);
@@ -109,14 +111,14 @@ async function search(options: ReturnType<typeof parse> & { workerUrl?: URL }): 
     onFailure(report) {
       isShrinking = true;
       say(`A run fails.\n\n${report}\n`);
-      say('Looking for a smaller run that fails in the same way, for at most a minute.');
+      say('Looking for a smaller run with the same failure, for up to a minute.');
     },
   });
   const runsOf = (name: LayerName): number => pool.passed.get(name)?.runs ?? 0;
   const progress = setInterval(() => {
-    say(
-      isShrinking ? 'Still shrinking.' : `Runs passed: ${layers.map((name) => `${name} ${runsOf(name)}`).join(', ')}`,
-    );
+    const all = layers.reduce((sum, name) => sum + runsOf(name), 0);
+    const clusters = layers.includes('clusters') ? `, ${runsOf('clusters')} of them of whole clusters` : '';
+    say(isShrinking ? 'Still shrinking.' : `${all} runs have passed${clusters}.`);
   }, PROGRESS_MS);
   const failure = await pool.search();
   clearInterval(progress);

@@ -1,5 +1,7 @@
 /** Measures `npm run test:faults`: plants one-line bugs in copies of the build, and times the search for each, see src/sim/README.md. */
+
 import { count } from '../../src/sim/selftest/runner/arguments.js';
+import { fitTo } from '../../src/tools/terminal/fit.js';
 import { LAYER_NAMES } from '../faults/search/layers.js';
 import { withPlanted } from '../faults/search/plant.js';
 import type { PlantedBug } from '../faults/search/planted-bugs.js';
@@ -27,6 +29,8 @@ const values = suiteArgs(USAGE, {
   explain: { type: 'boolean' },
 });
 
+const print = (text: string): void => console.log(fitTo(process.stdout, text));
+
 function bugsNamed(name: string): PlantedBug[] {
   const bugs = Object.entries(PLANTED_BUGS).flatMap(([set, all]) =>
     all.filter((bug) => name === set || name === bug.name),
@@ -50,8 +54,8 @@ async function measure({ name, layer }: PlantedBug, workerUrl: URL, seed: number
     ...(values.explain && { onFailure: () => {} }),
   }).search();
   const outcome = failure === null ? 'MISSED' : `${failure.layer}: ${failure.report.split('\n')[0]?.slice(0, 120)}`;
-  console.log(`${name.padEnd(32)} seed ${seed} ${(cpuSeconds() - began).toFixed(1).padStart(6)} CPU s  ${outcome}`);
-  if (values.explain && failure !== null) console.log(`\n${failure.report}\n`);
+  print(`${name.padEnd(32)} seed ${seed} ${(cpuSeconds() - began).toFixed(1).padStart(6)} CPU s  ${outcome}`);
+  if (values.explain && failure !== null) print(`\n${failure.report}\n`);
   return failure !== null;
 }
 
@@ -63,5 +67,5 @@ for (const bug of values.only.split(',').flatMap(bugsNamed)) {
   });
 }
 const found = results.filter(Boolean).length;
-console.log(`${found} of ${results.length} searches found their bug. The suite passes if at least nine in ten do.`);
+print(`${found} of ${results.length} searches found their bug. The suite passes if at least nine in ten do.`);
 process.exitCode = found >= 0.9 * results.length ? 0 : 1;

@@ -1,7 +1,9 @@
 /** What the commands of `keel` that imitate no program of etcd share: how they declare flags, show them, and report mistakes. */
+import { fitTo } from '../../tools/terminal/fit.js';
 import type { FlagSpec } from './flags.js';
 import { FlagError, Flags, flag, withJson } from './flags.js';
 import { unsortedFlagLines } from './help.js';
+import { withProgramPaths } from './hints.js';
 
 /** Declares a flag whose value the command itself interprets. */
 export function textFlag(name: string, valueName: string, usage: string): FlagSpec {
@@ -48,12 +50,12 @@ export function parseFlags(
 
 export function usageErrorText(command: string, err: Error): string {
   const suggestion = err instanceof FlagError ? err.suggestion : '';
-  return `Error: ${err.message}${suggestion}\nUse "keel ${command} --help" for more.\n`;
+  return withProgramPaths(`Error: ${err.message}${suggestion}\nUse "keel ${command} --help" for more.\n`);
 }
 
 /** Prints an error, and sets the exit status: 2 for a wrong command line, and 1 for all else. */
 export function reportError(command: string, err: Error): void {
   const isUsage = err instanceof FlagError;
-  process.stderr.write(isUsage ? usageErrorText(command, err) : `Error: ${err.message}\n`);
+  process.stderr.write(fitTo(process.stderr, isUsage ? usageErrorText(command, err) : `Error: ${err.message}\n`));
   process.exitCode = isUsage ? 2 : 1;
 }

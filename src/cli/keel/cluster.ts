@@ -7,6 +7,7 @@ import {
   sendControl,
   stopCluster,
 } from '../../cluster/index.js';
+import { fitTo } from '../../tools/terminal/fit.js';
 import { processIo } from '../../tools/terminal/io.js';
 import { askPassword } from '../../tools/terminal/password.js';
 import { FlagError, wantsHelp } from '../common/flags.js';
@@ -19,7 +20,7 @@ import { loadConfig, up } from './cluster/up.js';
 
 /** `keel cluster …`. Sets the process's exit status. */
 export async function clusterCommand(args: readonly string[]): Promise<void> {
-  if (wantsHelp(args)) return void process.stdout.write(USAGE);
+  if (wantsHelp(args)) return void process.stdout.write(fitTo(process.stdout, USAGE));
   let file = DEFAULT_FILE;
   try {
     const line = parseCommandLine(args);
@@ -69,7 +70,7 @@ async function send(command: ControlRequest['command'], line: CommandLine): Prom
   });
   const { ok, message } = await sendControl(run, request);
   if (!ok) throw new Error(message);
-  return json ? message : pasteable(message, file);
+  return json ? message : fitTo(process.stdout, pasteable(message, file));
 }
 
 async function loginOf(user: string | undefined): Promise<ControlRequest['user']> {

@@ -10,7 +10,9 @@ import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
 import { isLoopbackAddress } from '../../kube/apiserver/http/proxy/address-guard.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
+import { fitTo } from '../../tools/terminal/fit.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
+import { withProgramPaths } from '../common/hints.js';
 import { outliveReaders } from './closed-pipes.js';
 import type { Parsed } from './flags/flag-set.js';
 import { FlagValueError, parseLine, UsageError } from './flags/flag-set.js';
@@ -42,7 +44,7 @@ function readSettings(args: readonly string[], print: (text: string) => void): S
   } catch (err) {
     if (!(err instanceof UsageError) && !(err instanceof FlagValueError) && !(err instanceof KubeConfigError))
       throw err;
-    print(`Error: ${unknownFlag(err.message)}\n\nUse "keel kube --help" for the flags there are.\n`);
+    print(withProgramPaths(`Error: ${unknownFlag(err.message)}\n\nUse "keel kube --help" for the flags there are.\n`));
     return err instanceof KubeConfigError ? 1 : 2;
   }
 }
@@ -334,7 +336,10 @@ async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Se
   const stopped = catchSignals();
   // Print this after the signal handlers are set: a program that reads it may send a signal at once.
   process.stdout.write(
-    addresses(kube, options, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes),
+    fitTo(
+      process.stdout,
+      addresses(kube, options, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes),
+    ),
   );
   if (isSupervised && process.connected) process.send?.(SERVES);
   log.info('stopping', { signal: await stopped });
@@ -360,7 +365,7 @@ function addresses(
     (kube.dns === undefined
       ? ''
       : `keel: DNS at ${kube.dns}, ingress at ${kube.ingress.join(' and ') || 'no port'}\n`) +
-    (nodes > 0 ? SIMULATED : '') +
+    (nodes > 0 ? withProgramPaths(SIMULATED) : '') +
     notes.map((note) => `keel: ${note}\n`).join('') +
     (process.platform === 'win32'
       ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
@@ -382,7 +387,7 @@ export async function localKube(
     );
     const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
     const kube = await startKube({ ...options, endpoints, log, controllerProgram });
-    process.stdout.write(addresses(kube, options, startedAt, endpoints.join(',')));
+    process.stdout.write(fitTo(process.stdout, addresses(kube, options, startedAt, endpoints.join(','))));
     return kube;
   } catch (err) {
     // Here the flags of the API begin with --kube-.

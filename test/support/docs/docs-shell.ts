@@ -2,23 +2,43 @@ import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import type { Writable } from 'node:stream';
+import { stripVTControlCharacters } from 'node:util';
 import { freePorts } from '../network/ports.js';
 import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath, RELEASES } from '../programs/binaries.js';
 import type { Step } from './docs.js';
-import { printedAs } from './docs.js';
+import { printedAs, printedWholeAs, TUTORIAL } from './docs.js';
 
 const STEP_MS = 60_000;
 
-/** Gives a page's commands in their order, in one shell and an empty folder, with free ports for those of the page. */
-export async function run(steps: readonly Step[]): Promise<void> {
+/** The notices of bash on its background jobs, and empty lines. */
+const NOT_SHOWN = /^\[\d+\]|^$/;
+
+export interface Terminal {
+  readonly columns: number;
+  readonly rows: number;
+  /** Gets the lines that a step has written to the terminal. */
+  read(step: Step, lines: readonly string[]): void;
+}
+
+/**
+ * Gives a page's commands in their order, in one shell and an empty folder, with free ports for those of the page.
+ * @param terminal makes the commands write to a pseudo-terminal instead of pipes, which needs `script` of util-linux
+ */
+export async function run(steps: readonly Step[], terminal?: Terminal): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), 'keel-docs-'));
-  const shell = new Shell(dir, await portMap(steps));
+  const shell = new Shell(dir, await portMap(steps), terminal);
   try {
-    for (const { block, prints } of steps) {
+    for (const step of steps) {
+      const { block, prints } = step;
       const at = `${block.page}:${block.line}`;
       const { status, output } = await shell.run(block.text);
       if (status !== 0) throw new Error(`${at}: ended with ${status}\n${output}`);
       const lines = output.split('\n');
+      terminal?.read(step, lines);
+      const shown = lines.filter((line) => !NOT_SHOWN.test(line));
+      if (block.page === TUTORIAL && !printedWholeAs(prints, shown))
+        throw new Error(`${at}: printed more or less than the page shows:\n${output}`);
       for (const line of prints) {
         if (!lines.some((l) => printedAs(line, l)))
           throw new Error(`${at}: did not print ${JSON.stringify(line)}, but\n${output}`);
@@ -44,12 +64,13 @@ async function portMap(steps: readonly Step[]): Promise<Map<string, string>> {
 /** A bash process that is fed block by block. Its children share its process group, and end with it. */
 class Shell {
   readonly #child;
+  readonly #commands: Writable;
   readonly #ports: Map<string, string>;
   #output = '';
   #ended = false;
   #wake: () => void = () => {};
 
-  constructor(dir: string, ports: Map<string, string>) {
+  constructor(dir: string, ports: Map<string, string>, terminal?: Terminal) {
     this.#ports = ports;
     const bin = join(dir, '.bin');
     mkdirSync(bin);
@@ -80,12 +101,22 @@ class Shell {
       ...home,
     };
     // Job control, as in a terminal: %2 is the second job.
-    this.#child = spawn(onPath('bash') ?? 'bash', ['--norc', '-m'], {
-      cwd: dir,
-      env,
-      detached: true,
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
+    const bash = onPath('bash') ?? 'bash';
+    const options = { cwd: dir, env, detached: true };
+    if (terminal === undefined) {
+      this.#child = spawn(bash, ['--norc', '-m'], options);
+      this.#commands = this.#child.stdin;
+    } else {
+      // The terminal would echo the commands, so they come through a pipe. It is not the standard input, which a Node program
+      // makes non-blocking: bash would then take an empty pipe for the end of its script.
+      const command = `stty cols ${terminal.columns} rows ${terminal.rows}; exec bash --norc -m <(cat <&3) 3<&-`;
+      this.#child = spawn('script', ['-qec', command, '/dev/null'], {
+        ...options,
+        env: { ...env, SHELL: bash },
+        stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
+      });
+      this.#commands = this.#child.stdio[3] as Writable;
+    }
     const take = (chunk: Buffer) => {
       this.#output += chunk.toString();
       this.#wake();
@@ -107,11 +138,11 @@ class Shell {
     this.#output = '';
     const mark = `block-${Math.random().toString(36).slice(2)}`;
     // `set -e` in the shell itself would end it; an ERR trap tells which command failed and the rest is left out.
-    this.#child.stdin.write(
+    this.#commands.write(
       `failed=0; trap 'code=$?; [ $failed = 0 ] && failed=$code' ERR\n${own}\ntrap - ERR; printf '\\n%s %s\\n' ${mark} $failed\n`,
     );
     const end = Date.now() + STEP_MS;
-    const done = new RegExp(`\\n${mark} (\\d+)\\n`);
+    const done = new RegExp(`\\r?\\n${mark} (\\d+)\\r?\\n`);
     for (;;) {
       const match = done.exec(this.#output);
       if (match !== null)
@@ -126,7 +157,10 @@ class Shell {
   }
 
   #asOnThePage(output: string): string {
-    let text = output;
+    // npm draws a spinner in a terminal, and erases it again.
+    let text = stripVTControlCharacters(output).replace(/[\u2800-\u28ff]/g, '');
+    // A carriage return begins a line again, as a progress bar does.
+    text = text.replaceAll('\r\n', '\n').replace(/.*\r/g, '');
     for (const [page, port] of this.#ports) text = text.replaceAll(port, page);
     return text;
   }
@@ -136,7 +170,8 @@ class Shell {
     if (!this.#ended) {
       await this.run('kill -9 $(jobs -p) 2>/dev/null; true');
       const gone = new Promise((resolve) => this.#child.once('close', resolve));
-      this.#child.stdin.end('exit\n');
+      // A job's child may outlive the shell and keep this pipe open.
+      this.#commands.end('exit\n', () => this.#commands.destroy());
       const timer = setTimeout(() => process.kill(-this.#child.pid!, 'SIGKILL'), 2000);
       await gone;
       clearTimeout(timer);

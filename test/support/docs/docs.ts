@@ -15,9 +15,12 @@ export interface Block {
   readonly notRun: string | undefined;
 }
 
+/** The page that shows the whole output of each step. The others show excerpts. */
+export const TUTORIAL = 'docs/tutorial.md';
+
 /** Pages whose commands take long, with the programs that they need besides ours. */
 export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
-  ['docs/tutorial.md', ['kubectl']],
+  [TUTORIAL, ['kubectl']],
   ['docs/store/operations.md', []],
   ['docs/store/members.md', []],
   ['docs/store/migrating.md', ['etcd', 'etcdctl']],
@@ -89,4 +92,11 @@ export function stepsOf(page: string): Step[] {
 export function printedAs(expected: string, printed: string): boolean {
   const parts = expected.split('...').map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
   return new RegExp(`^${parts.join('.*')}$`).test(printed);
+}
+
+/** Whether the lines of a page are all the printed lines, in their order. A line `...` stands for any number of lines. */
+export function printedWholeAs([first, ...rest]: readonly string[], printed: readonly string[]): boolean {
+  if (first === undefined) return printed.length === 0;
+  if (first === '...') return [...printed, ''].some((_, skipped) => printedWholeAs(rest, printed.slice(skipped)));
+  return printed.length > 0 && printedAs(first, printed[0]!) && printedWholeAs(rest, printed.slice(1));
 }

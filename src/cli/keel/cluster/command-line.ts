@@ -16,7 +16,7 @@ const OPERATIONS = {
   logs: ['[NAME]', 'show the full log of the cluster, or of one of its members'],
   stop: ['[NAME]', 'stop the cluster, or one member'],
   restart: ['NAME', 'stop one member if it is running, and start it with the flags that the file has now'],
-  add: ['[NAME]', 'add a member to the running cluster and to its file'],
+  add: ['[NAME]', 'add a member to the cluster and to its file'],
   remove: ['NAME', 'remove a member from both, and keep its data'],
   reset: ['', 'delete the data of a stopped cluster'],
 } as const;
@@ -46,7 +46,7 @@ const FLAGS = [
   only(['logs'], boolFlag('follow', 'follow the output until the cluster stops', 'f')),
   only(['cut'], boolFlag('one-way', 'A cannot send, but still receives')),
   only(['slow'], textFlag('by', 'DURATION', 'the delay, e.g. 100ms; a link has it in each direction')),
-  only(['slow'], boolFlag('disk', "delay each sync of the member's WAL instead of its links")),
+  only(['slow'], boolFlag('disk', "delay each sync of the member's WAL, not its links")),
   only(['add', 'remove'], textFlag('user', 'USER', 'NAME:PASSWORD, or NAME to be asked for the password')),
   only(['reset'], boolFlag('yes', 'do not ask', 'y')),
 ];
@@ -77,7 +77,7 @@ Flags:
 
 ${flagsHelp(FLAGS)}
 
-With up, --kube-FLAG=... is a flag of the Kubernetes API, e.g. --kube-secure-port=0; see "keel kube --help".
+With up, --kube-FLAG=... is a flag of the Kubernetes API, such as --kube-secure-port=0; see "keel kube --help".
 `;
 
 export interface CommandLine {

@@ -1,12 +1,14 @@
 /** Both ends of `keel cluster up --detach`: the command starts itself again in a session of its own, and waits for its report. */
+
 import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
 import type { ClusterConfig, Supervisor } from '../../../cluster/index.js';
 import { mustNotRun } from '../../../cluster/index.js';
+import { programPath } from '../../common/hints.js';
 import { followLog } from './logs.js';
 import { openLog, show } from './output.js';
-import { pasteable, programPath } from './pasteable.js';
+import { pasteable } from './pasteable.js';
 
 const DETACHED = 'KEEL_SUPERVISED_DETACHED';
 
@@ -38,9 +40,9 @@ export async function detach({ file, dataDir }: ClusterConfig, args: readonly st
   if (child.connected) child.disconnect();
   child.unref();
   if (typeof outcome === 'object') throw new Error(outcome?.refusal);
-  const commands = '"keel cluster logs" shows its output, and "keel cluster stop" stops it';
+  const commands = '"keel cluster logs" shows its output; "keel cluster stop" stops it';
   if (outcome !== 'serves') throw new Error(`the Kubernetes API has not started, but the store serves; ${commands}`);
-  process.stdout.write(pasteable(`keel: the cluster serves in the background; ${commands}\n`, file));
+  show(pasteable(`keel: the cluster serves in the background; ${commands}`, file));
 }
 
 /** The log may belong to a cluster that was started at the same moment, so a refused start is not written there. */

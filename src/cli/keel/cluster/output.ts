@@ -1,7 +1,9 @@
 /** The output of `keel cluster up`. A terminal gets short lines, and the log in the data directory then has the full ones. */
+
 import { constants, openSync, writeSync } from 'node:fs';
 import type { LogSubject } from '../../../cluster/index.js';
 import { logFilePath, ShortLines } from '../../../cluster/index.js';
+import { fitTo } from '../../../tools/terminal/fit.js';
 
 const shortLines = new ShortLines();
 
@@ -9,7 +11,7 @@ const shortLines = new ShortLines();
 export function show(line: string, subjects?: readonly LogSubject[]): void {
   const { isTTY, columns } = process.stdout;
   const shown = isTTY ? shortLines.of(line, columns || 80, subjects) : line;
-  if (shown !== null) process.stdout.write(`${shown}\n`);
+  if (shown !== null) process.stdout.write(`${line.startsWith('keel: ') ? fitTo(process.stdout, shown) : shown}\n`);
 }
 
 /** Empties the log. The caller must know that no other cluster runs in the directory. */

@@ -14,6 +14,7 @@ import {
 } from '../../../cluster/index.js';
 import { TERMINAL_STOP_SIGNALS } from '../../../tools/terminal/stop-signals.js';
 import { FlagError } from '../../common/flags.js';
+import { programPath, shellDirectory } from '../../common/hints.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { FlagValueError, parseLine, UsageError } from '../flags/flag-set.js';
 import { acceptedKubeFlags } from '../kube/kube-flags.js';
@@ -22,7 +23,7 @@ import type { CommandLine } from './command-line.js';
 import { KUBE_NODES, newSizeOf } from './command-line.js';
 import { detach, reportRefusal, reportToStarter, takeDetachedMark } from './detach.js';
 import { appendToLog, openLog, show } from './output.js';
-import { pasteable, programPath } from './pasteable.js';
+import { pasteable } from './pasteable.js';
 import { readData } from './read-data.js';
 
 /** The Kubernetes API may never stop if its store has no quorum. */
@@ -39,9 +40,7 @@ export async function up(line: CommandLine, args: readonly string[]): Promise<vo
   const kube = flags.has('kube') ? withNodes(line.kubeFlags) : null;
   if (!flags.has('config') && !existsSync(file)) {
     writeDefaultConfig(file, newSizeOf(line));
-    process.stdout.write(
-      `keel: there was no ${file} here, so the default one was written; --config FILE names another file\n`,
-    );
+    show(`keel: there was no ${file} here, so the default one was written; --config FILE names another file`);
   }
   const config = loadConfig(file);
   const size = config.members.length;
@@ -125,7 +124,7 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   write(`keel: starting ${config.members.length} members; clients: ${clients.join(',')}`);
   const page = pageOf(config);
   if (page !== null) write(`keel: to look at it, open ${page}`);
-  if (log !== undefined) write(`keel: the members' full log is in ${relative('.', logFilePath(dataDir))}`);
+  if (log !== undefined) write(`keel: the members' full log is in ${relative(shellDirectory(), logFilePath(dataDir))}`);
   if (note !== undefined) write(`keel: ${note}`);
   else if (kube !== null) {
     write(
