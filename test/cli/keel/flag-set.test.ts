@@ -82,7 +82,7 @@ describe('flags are read as Go reads them', () => {
     );
     expect(named).toContain('KEEL_SUPERVISED');
     const set = [...named, 'KEEL_VERSION', 'ETCD_VERSION', 'KEEL_FC_SEED'].filter(
-      (name) => !/^KEEL_(CONFIG_FILE|LOG_LEVEL)$/.test(name),
+      (name) => !/^KEEL_(CONFIG_FILE|LOG_LEVEL|INITIAL_CLUSTER_TOKEN)$/.test(name),
     );
     expect(parse([], Object.fromEntries(set.map((name) => [name, '3.6.0']))).notes).toEqual([]);
   });
