@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { freePorts, isListening } from '../support/network/ports.js';
-import { until } from '../support/time/until.js';
+import { until, untilPasses } from '../support/time/until.js';
 import { defaultSeed, TESTS_ALL } from '../support/vitest/slow.js';
 import { needsSystem } from '../support/vitest/systems.js';
 import { LocalCluster, processState } from './local-cluster.js';
@@ -75,8 +75,9 @@ async function expectWhole(cluster: LocalCluster, keys: readonly string[]): Prom
 }
 
 async function killAll(cluster: LocalCluster): Promise<void> {
-  const { code, text } = await cluster.run('status --json');
-  const pids = code === 0 ? [...text.matchAll(/"pid": (\d+)/g)].map(([, pid]) => Number(pid)) : [];
+  // The command gives up on a supervisor that a busy machine keeps from responding.
+  const status = await untilPasses(() => cluster.status());
+  const pids = [status.pid, ...status.members.flatMap(({ pid }) => pid ?? [])];
   for (const pid of pids) if (processState(pid) !== 'gone') process.kill(pid, 'SIGKILL');
   await until(() => pids.every((pid) => processState(pid) === 'gone'), 'the killed processes to exit');
   // Linux closes the sockets of a killed process only after it has emptied its command line.
@@ -124,7 +125,7 @@ const STEPS: Record<string, (turn: Turn) => Promise<unknown>> = {
     await killAll(cluster);
     await up;
     // A member that was spawned after the status stops by itself, because its supervisor is gone.
-    await until(async () => (await cluster.run('up -d')).code === 0, 'the next start');
+    await untilPasses(() => cluster.ok('up -d'));
   },
   'rename a member': async ({ cluster, at, end }) => {
     await end();
