@@ -58,7 +58,7 @@ export function copyMutated(copy: string, edits: Iterable<Edit>): void {
 
 /** Copies the modules that the simulator may load, as hard links where the file system has them. */
 function copyBuild(copy: string): void {
-  const others = /^(cli(?!.common)|kube|tools)\b/;
+  const others = /^(cli(?!.common)|kube|tools(?!.terminal))\b/;
   for (const file of [
     'package.json',
     ...readdirSync(join(ROOT, 'dist'), { recursive: true, encoding: 'utf8' })
