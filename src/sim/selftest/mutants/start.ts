@@ -37,7 +37,7 @@ export const START_MUTANTS: readonly Mutant[] = [
     name: 'start-refuses-lone-member',
     breaks: 'a cluster of one does not start under another name and address',
     ...shownBy('alone in a pod with a new name'),
-    edits: [{ file: DECIDE, from: 'log.isAlone ? null :', to: '' }],
+    edits: [{ file: DECIDE, from: 'log.isAlone || log.name === flags.name ? null :', to: '' }],
   },
   {
     name: 'start-forces-again',

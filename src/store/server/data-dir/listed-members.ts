@@ -79,16 +79,22 @@ function readStore(disk: Disk, folder: string, rowsIn: (dir: string) => StoredRo
   };
 }
 
-function apply(membership: Membership, { type, data }: Entry): void {
-  if (type === EntryType.CONF_CHANGE) {
-    const change = memberChange(ConfChange.decode(data));
+function apply(membership: Membership, entry: Entry): void {
+  if (entry.type === EntryType.CONF_CHANGE) {
+    const change = memberChange(ConfChange.decode(entry.data));
     if (membership.check(change, change.maxLearners ?? Infinity) === null) membership.apply(change);
     return;
   }
-  const request = unlessDamaged(() => decodeInternalRequest(data));
-  if (request?.kind !== InternalKind.CLUSTER_MEMBER_ATTR_SET) return;
-  const { memberId, memberAttributes } = ClusterMemberAttrSetRequest.decode(request.body);
-  membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
+  const published = publishedIn(entry);
+  if (published !== null) membership.setAttributes(published.id, published.name, published.clientUrls);
+}
+
+/** @returns null unless a member has published its name and its client URLs with this entry */
+export function publishedIn({ type, data }: Entry): { id: bigint; name: string; clientUrls: string[] } | null {
+  const request = type === EntryType.NORMAL ? unlessDamaged(() => decodeInternalRequest(data)) : null;
+  if (request?.kind !== InternalKind.CLUSTER_MEMBER_ATTR_SET) return null;
+  const { memberId: id, memberAttributes } = ClusterMemberAttrSetRequest.decode(request.body);
+  return { id, name: memberAttributes?.name ?? '', clientUrls: memberAttributes?.clientUrls ?? [] };
 }
 
 function unlessDamaged<T>(read: () => T): T | null {

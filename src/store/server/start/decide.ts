@@ -163,7 +163,7 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     if (!flags.autoRejoin) return refuse.foundedWithOtherFlags(owner, flags);
   }
   if (!wantsForce(files, flags)) {
-    const mistaken = log.isAlone ? null : mistakenMember(owner, store.members, flags);
+    const mistaken = log.isAlone || log.name === flags.name ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;
     const clone = log.isAlone ? decideClone(facts, owner, flags) : null;
     if (clone !== null) return clone;

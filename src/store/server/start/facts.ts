@@ -41,6 +41,8 @@ export interface StoreFacts {
 
 export interface LogFacts {
   readonly owner: Metadata;
+  /** The name that the owner has published since the store's last flush, if it has done so. */
+  readonly name?: string | undefined;
   /** Nothing was ever written to the log or the store. */
   readonly isBlank: boolean;
   /** The log or the store has an entry of an elected leader. */

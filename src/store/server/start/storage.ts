@@ -11,6 +11,7 @@ import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js
 import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
 import { damageOf, noteDamage } from '../data-dir/damage.js';
+import { publishedIn } from '../data-dir/listed-members.js';
 import { readNote } from '../data-dir/markers.js';
 import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
 import { readClusterVersion } from '../state/cluster-version.js';
@@ -54,7 +55,9 @@ export class Storage {
     const hasServed = (entries.at(-1)?.term ?? appliedTerm) > 1;
     const isAlone = members.size === 1 && members.has(owner.nodeId);
     const voters = [...members].flatMap(([id, { isLearner }]) => (isLearner ? [] : [id]));
-    return { store: this.#store, log: { owner, isBlank, hasServed, isAlone, voters, canRebuild: this.#canRebuild } };
+    const name = entries.map(publishedIn).findLast((one) => one?.id === owner.nodeId)?.name;
+    const log = { owner, name, isBlank, hasServed, isAlone, voters, canRebuild: this.#canRebuild };
+    return { store: this.#store, log };
   }
 
   /** Opens the store, or creates an empty one. */

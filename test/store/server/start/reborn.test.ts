@@ -48,6 +48,20 @@ test('a member with peers may change its name if it keeps its peer URL, but not 
   expect([failureAt('http://m1:2380'), node.ready]).toEqual([undefined, true]);
 });
 
+test('a renamed member may change its peer URL, even if a crash has kept the new name out of its store', () => {
+  const cluster = new SimCluster({ seed: 3 });
+  cluster.startAll();
+  cluster.run(3000);
+  const node = cluster.node('m1');
+  for (const url of ['http://m1:2380', 'http://m1:12380']) {
+    node.crash('process');
+    node.configure({ name: 'new', advertisePeerUrls: [url] });
+    node.start();
+    cluster.run(5000, () => node.ready || !node.up);
+    expect(node.failure?.message).toBeUndefined();
+  }
+});
+
 test('a new member starts, also if none of its peers answers', () => {
   const cluster = new SimCluster({ seed: 4 });
   cluster.node('m1').start();
