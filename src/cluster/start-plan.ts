@@ -2,7 +2,7 @@
 import { majority } from '../base/util/majority.js';
 import { canonicalHost, isEveryAddress } from '../base/util/net/addresses.js';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
-import type { MemberData, StartFacts, StoredVersion } from './start-facts.js';
+import type { StartFacts, StoredVersion } from './start-facts.js';
 import type { Comparison, StoredList, StoredMember } from './stored-members.js';
 import { compareMembers, isInPlace, isSameMember } from './stored-members.js';
 
@@ -113,14 +113,17 @@ function isReachedAt({ peerUrls }: ClusterMember, { peerURLs }: StoredMember): b
 }
 
 function historyOf({ data }: StartFacts, clusterId: string): History {
-  const all = [...data.values()].filter((one): one is MemberData => one?.clusterId === clusterId);
+  const owners = [...data.keys()].filter((name) => data.get(name)?.clusterId === clusterId);
+  const all = owners.map((name) => data.get(name)!);
   const versions = all.map(({ committed }) => committed).sort((a, b) => b.index - a.index);
   const newest = versions[0]!;
   // An entry is overwritten if a committed entry has its index, or has a later term.
   const mayCommit = ({ index, term }: StoredVersion): boolean => index > newest.index && term >= newest.term;
+  // The only member of a cluster takes the name under which its directory is started.
+  const isAlone = newest.members.length === 1 && owners.length === 1;
   return {
     stored: versions.map(({ members }) => members),
-    newest: newest.members,
+    newest: isAlone ? [{ ...newest.members[0]!, name: owners[0]! }] : newest.members,
     pending: all.flatMap(({ uncommitted }) => uncommitted.filter(mayCommit).map(({ members }) => members)),
   };
 }

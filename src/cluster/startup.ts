@@ -31,6 +31,8 @@ export class Startup {
   readonly inFirstRun = new Set<string>();
   isMoving = false;
   #hasMoved = false;
+  /** These are shown only if the move fails. */
+  readonly #warningsOfMove: string[] = [];
   readonly #members: LocalMembers;
   readonly #write: (line: string) => void;
   readonly #isStopping: () => boolean;
@@ -69,7 +71,10 @@ export class Startup {
 
   /** Whether a member's warning is about a move, which this class makes or explains. */
   handles(name: string, warning: string): boolean {
-    if (this.isMoving) return true;
+    if (this.isMoving) {
+      if (!warning.includes('a remote peer')) this.#warningsOfMove.push(`${name} | ${warning}`);
+      return true;
+    }
     if (!this.inFirstRun.has(name)) return false;
     // After a move, the first member that runs again dials the others before they listen.
     const awaitsPeers = this.#hasMoved && this.#members.states.includes('starting');
@@ -131,9 +136,10 @@ export class Startup {
     });
     if (this.#isStopping()) return [];
     if (!hasMoved) {
+      for (const line of this.#warningsOfMove) this.#write(line);
       throw new Error(
-        `the members have not recorded their new peer URLs within ${MOVE_MS / 1000} s. ` +
-          'Set the flag "log-level" to "info" in the file, and start again to see why',
+        `the members have not recorded their new peer URLs within ${MOVE_MS / 1000} s. Keep all data directories. ` +
+          'If no warning above says why, set the flag "log-level" to "info" in the file, and start again',
       );
     }
     await this.#restartAll([]);

@@ -63,9 +63,10 @@ export class Supervisor {
     const width = Math.max(...config.members.map((member) => member.name.length));
     this.#members = new LocalMembers(config, options.command, {
       onLine: (name, line) => {
+        const isWarning = line.startsWith('{"level":"warn"');
         // Members warn of their peers throughout a stop.
-        const isQuiet = this.#stopping !== null || this.#startup.handles(name, line);
-        if (!isQuiet || !line.startsWith('{"level":"warn"')) options.write(`${name.padEnd(width)} | ${line}`);
+        const isHidden = isWarning && (this.#stopping !== null || this.#startup.handles(name, line));
+        if (!isHidden) options.write(`${name.padEnd(width)} | ${line}`);
       },
       onExit: (name, exit, was) => this.#onExit(name, exit, was),
     });

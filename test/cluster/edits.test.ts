@@ -1,7 +1,7 @@
 // @module-tag extended
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { freePorts } from '../support/network/ports.js';
@@ -78,6 +78,15 @@ describe('a local cluster whose file was edited', needsSystem('linux'), () => {
     await ctl(copy, 'put other value');
     await Promise.all([original, copy].map(expectServes));
     expect(await ctl(original, 'get other')).toBe('');
+  });
+
+  test('moves the only member, even if it has a new name too', async () => {
+    await using cluster = await stoppedWithKey(['a']);
+    const [entry] = await withNewPorts(entriesOf(cluster));
+    setEntries(cluster, [{ ...entry!, name: 'z' }]);
+    renameSync(join(cluster.dir, 'data/a'), join(cluster.dir, 'data/z'));
+    await cluster.ok('up -d');
+    await expectServes(cluster);
   });
 
   test('does not move a copy that keeps a peer URL of its running original', async () => {
