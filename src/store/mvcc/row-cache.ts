@@ -4,7 +4,7 @@ import { Slab } from '../../base/wire/slab.js';
 /** Memory of a Buffer beside its bytes. */
 const OVERHEAD_BYTES = 128;
 /** Slots that a row may use. */
-const WAYS = 4;
+const WAYS = 8;
 const PLACES_MIN = 256;
 /** The rows are repacked when the slabs take this many bytes more than twice the rows' size. */
 const SLACK_BYTES = 1 << 20;
@@ -14,7 +14,7 @@ const REPACK_PLACES = 16;
 const AGING_MS = 15_000;
 
 /**
- * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
+ * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has eight
  * slots, chosen by its revision. If the bytes are used up, a clock hand moves over the slots and evicts rows that were
  * not read since its last pass. A second hand moves with the time, and evicts old rows even if the cache has room.
  */
@@ -200,7 +200,8 @@ export class RowCache {
   }
 
   #firstPlace(main: number, sub: number): number {
-    const hash = Math.imul((main >>> 0) ^ Math.imul(sub, 0x27d4eb2f), 0x9e3779b1) >>> 8;
-    return (hash * WAYS) & (this.#rows.length - 1);
+    // Only the highest bits of the product depend on all bits of the revision.
+    const hash = Math.imul((main >>> 0) ^ Math.imul(sub, 0x27d4eb2f), 0x9e3779b1);
+    return (hash >>> (Math.clz32(this.#rows.length / WAYS) + 1)) * WAYS;
   }
 }

@@ -10,10 +10,17 @@ describe('the row cache', () => {
     const cache = new RowCache(1 << 20);
     for (let sub = 0; sub < 300; sub++) cache.set(7, sub, Buffer.from(`row ${sub}`));
     const kept = Array.from({ length: 300 }, (_, sub) => cache.get(7, sub)?.toString() ?? null);
-    // A row is evicted when its four slots are taken.
+    // A row is evicted when all of its slots are taken.
     expect(kept.filter((row) => row !== null).length).toBeGreaterThan(280);
     for (const [sub, row] of kept.entries()) if (row !== null) expect(row).toBe(`row ${sub}`);
     expect(cache.get(8, 0)).toBe(null);
+  });
+
+  it.each([1, 2, 32, 100, 128, 60_000])('keeps nearly all rows that fit, if a revision has %i rows', (subs) => {
+    const cache = new RowCache(64 << 20);
+    const revisions = Array.from({ length: 60_000 }, (_, i) => [2 + Math.floor(i / subs), i % subs] as const);
+    for (const [main, sub] of revisions) cache.set(main, sub, ROW);
+    expect(revisions.filter(([main, sub]) => cache.get(main, sub) === null).length).toBeLessThan(1200);
   });
 
   it('keeps a copy of a row', () => {
