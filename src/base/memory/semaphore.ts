@@ -2,6 +2,8 @@ import { FairQueue } from './fair-queue.js';
 
 /** The part of the capacity that bulk reservations leave to the others. By default, a larger reservation is bulk. */
 const RESERVE = 1 / 4;
+/** The part of the free memory that one holder gets as spare memory. Holders that keep asking anew end up with equal shares. */
+const SPARE_PART = 3 / 4;
 
 /** Bytes that a client holds, or waits for. */
 export interface Reservation {
@@ -47,10 +49,11 @@ export class Semaphore {
     return reservation;
   }
 
-  /** Grants memory that only makes its holder faster, if half of the capacity stays free. */
-  acquireSpare(bytes: number): Reservation | null {
-    const isSpare = !this.hasWaiters && this.#small.used + this.#bulk.used + bytes <= this.capacity / 2;
-    return isSpare ? this.acquire(null, bytes) : null;
+  /** Grants up to `bytesMax` of memory that only makes its holder faster. @returns null if less than `bytesMin` is spare */
+  acquireSpare(bytesMin: number, bytesMax: number): Reservation | null {
+    const free = this.capacity * (1 - RESERVE) - this.#small.used - this.#bulk.used;
+    const bytes = Math.min(bytesMax, Math.floor(free * SPARE_PART));
+    return this.hasWaiters || bytes < bytesMin ? null : this.acquire(null, bytes);
   }
 
   /** Changes the size of a granted reservation. @returns false if it cannot grow without a wait */

@@ -32,6 +32,19 @@ test('reservations never exceed the capacity, and each is granted in the end', (
   check(property, { runs: 200 });
 });
 
+test('holders of spare memory that keep asking anew get equal shares, and leave room for others', () => {
+  const semaphore = new Semaphore(() => 1000);
+  const holders: (Reservation | null)[] = [null, null];
+  for (let turn = 0; turn < 20; turn++) {
+    semaphore.release(holders[turn % 2]!);
+    holders[turn % 2] = semaphore.acquireSpare(10, 5000);
+    expect(holders[turn % 2]?.isGranted).toBe(true);
+  }
+  expect(Math.abs(holders[0]!.bytes - holders[1]!.bytes)).toBeLessThan(10);
+  expect(semaphore.acquireSpare(200, 5000)).toBe(null);
+  expect(semaphore.acquire('other', 250).isGranted).toBe(true);
+});
+
 test('a client waits for at most one reservation of a client that floods the queue', () => {
   const semaphore = new Semaphore(() => 1000);
   const flood = Array.from({ length: 100 }, () => semaphore.acquire('flood', 250));

@@ -6,8 +6,6 @@ import type { RowList } from './row-list.js';
 const ROWS_MAX = 2 ** 17;
 /** Memory overhead of each row that is read ahead, in bytes. */
 const AHEAD_ROW_BYTES = 48;
-/** Part of the budget that one read may borrow to read ahead. */
-const AHEAD_PART = 1 / 8;
 /** Reading ahead pays off for lists of at least this many chunks. */
 const CHUNKS_MIN = 4;
 /** A chunk counts as scattered if it spans this many stored rows for each row that it needs. */
@@ -18,16 +16,16 @@ const RUN_ROWS = 32;
 /**
  * Decides how much to read ahead.
  * @param chunk rows that were just taken off the list
- * @returns the bytes to read ahead; 0 unless the list is long, and its rows are small and far apart
+ * @returns the most bytes that are worth reading ahead; 0 unless the list is long, and its rows are small and far apart
  */
 export function bytesToReadAhead(chunk: RowChunk, rest: RowList, limits: ReadLimits): number {
-  const { readChunkBytes, readSliceKeys, readMemoryBytes } = limits;
+  const { readChunkBytes, readSliceKeys } = limits;
   const isLong = rest.length * STRIDE >= (CHUNKS_MIN - 1) * chunk.length;
   // Only small rows gain from reading ahead, because large rows do not share the blocks of the store.
   const hasSmallRows = rest.bytes / rest.length <= (4 * readChunkBytes) / readSliceKeys;
   if (!isLong || !hasSmallRows || !isScattered(chunk)) return 0;
   const rowBytes = rest.bytes / rest.length + AHEAD_ROW_BYTES;
-  return Math.min(Math.min(rest.length, ROWS_MAX) * rowBytes, readMemoryBytes * AHEAD_PART);
+  return Math.min(rest.length, ROWS_MAX) * rowBytes;
 }
 
 function isScattered(chunk: RowChunk): boolean {

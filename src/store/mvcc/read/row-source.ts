@@ -84,9 +84,9 @@ export class RowSource {
   *#readAhead(first: RowChunk, rest: RowList): ReadTask<void> {
     const { plans, limits } = this.#owner;
     const bytes = bytesToReadAhead(first, rest, limits);
-    this.#aheadMemory = bytes === 0 ? null : plans.acquireSpare(bytes);
+    this.#aheadMemory = bytes === 0 ? null : plans.acquireSpare(Math.min(bytes, limits.readChunkBytes), bytes);
     if (this.#aheadMemory === null) return;
-    this.#ahead = new ReadAhead(first, rest, bytes, limits);
+    this.#ahead = new ReadAhead(first, rest, this.#aheadMemory.bytes, limits);
     plans.makeReclaimable(this.#aheadMemory, () => {
       this.#ahead = null;
       return true;

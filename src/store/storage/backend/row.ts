@@ -26,7 +26,7 @@ export function rowBytes(keyBytes: number, valueBytes: number): number {
 export function rowKey(bucket: number, key: Buffer): Buffer {
   const out = Buffer.allocUnsafe(1 + key.length);
   out[0] = bucket;
-  key.copy(out, 1);
+  out.set(key, 1);
   return out;
 }
 
