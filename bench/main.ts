@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/programs/binaries.js';
+import { agedStage } from './aged.js';
 import { measureClients } from './client.js';
 import { connectionStage } from './connections.js';
 import { mainTable, readDocs, writeDocs, writeJson } from './docs.js';
@@ -108,6 +109,7 @@ function chosenStages(options: BenchOptions): Stage[] {
     // These come last, so that a run that is cut short has all rows of the page's first table.
     ...(hasTool ? largeStages(options) : []),
     fullStage(options),
+    agedStage(options),
     sustainedStage(options),
   ];
   const isChosen = ({ group, name }: Stage['rounds'][number]): boolean => {

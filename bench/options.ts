@@ -24,6 +24,7 @@ export const GROUPS = [
   'failover',
   'idle',
   'full',
+  'aged',
   'kube',
   'client',
 ] as const;
@@ -92,7 +93,7 @@ export const USAGE = `npm run bench -- [options]
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
   --matrix LIST       the same for the matrix, default 1x1,10x1,100x1,1000x1,1x100,50x20,1000x2
   --watchers LIST     of the fan-out, default 1,10,100,1000
-  --keys N            of the group full, default 1000000
+  --keys N            of the group full, default 1000000; the group aged has a fifth of them
   --kills N           of the leader, default 6
   --generator WHICH   auto (h2load where it is on PATH and can do the round) or own
   --subject WHICH     keel, or etcd: etcd against etcd shows the noise
