@@ -179,6 +179,6 @@ function stateOf({ member, paused }: SimNode): MemberState {
 }
 
 function raftText(member: Member): string {
-  const { term, lastIndex, stableIndex, commitIndex } = member.inside.raft;
-  return `in term ${term} (last index ${lastIndex}, synced ${stableIndex}, committed ${commitIndex})`;
+  const { term, lastIndex, log, commitIndex } = member.inside.raft;
+  return `in term ${term} (last index ${lastIndex}, synced ${log.stable}, committed ${commitIndex})`;
 }

@@ -41,6 +41,8 @@ export class Core {
   electionTimeout = 0;
   /** Leader: ticks since the last heartbeats. */
   heartbeatElapsed = 0;
+  /** Follower: the highest index at which an append of this term's leader has matched our log, since this process began. */
+  lastMatchedAppend = 0;
   /** The last term whose vote is on our disk. */
   syncedVoteTerm: number;
   /** The responses to our campaign in this term. Our own vote is among them once it is durable. */
@@ -165,6 +167,7 @@ export class Core {
     if (term !== this.term) {
       this.term = term;
       this.vote = NONE;
+      this.lastMatchedAppend = 0;
       this.lostEntries.termChanged();
     }
     this.leader = NONE;

@@ -92,7 +92,7 @@ export function handleVoteResp(r: Core, m: Message): void {
   // Ignore a pre-vote that was granted for an earlier campaign. A grant carries the term that we asked for.
   if (m.kind === MessageKind.PreVoteResp && !m.reject && m.term !== r.term + 1) return;
   r.trace?.(
-    `${m.reject ? 'is refused' : 'gets'} the ${r.role === Role.PreCandidate ? 'pre-vote' : 'vote'} of ${name(m.from)}`,
+    `${m.reject ? 'is denied' : 'gets'} the ${r.role === Role.PreCandidate ? 'pre-vote' : 'vote'} of ${name(m.from)}`,
   );
   learnCommit(r, m.commit, m.logTerm);
   countVote(r, m.from, !m.reject);
@@ -153,8 +153,8 @@ export function handleVote(r: Core, m: Message): void {
 function describeVote(r: Core, m: Message, { grant, isFree }: { grant: boolean; isFree: boolean }): string {
   const vote = `${name(m.from)} the ${m.kind === MessageKind.PreVote ? 'pre-vote' : 'vote'} for term ${m.term}`;
   if (grant) return `grants ${vote}`;
-  if (r.lostEntries.withholdsVote) return `refuses ${vote}: our vote is withheld`;
-  if (isFree) return `refuses ${vote}: our log is better`;
-  if (r.vote === NONE) return `refuses ${vote}: ${name(r.leader)} leads`;
-  return `refuses ${vote}: our vote is given`;
+  if (r.lostEntries.withholdsVote) return `rejects ${vote}: our vote is withheld`;
+  if (isFree) return `rejects ${vote}: our log is better`;
+  if (r.vote === NONE) return `rejects ${vote}: ${name(r.leader)} leads`;
+  return `rejects ${vote}: our vote is given`;
 }

@@ -16,10 +16,10 @@ export function handleAppend(r: Core, m: Message): void {
     if (!r.lostEntries.ignoresMismatch(m)) rejectAppend(r, m);
     return;
   }
-  r.lostEntries.appendMatched(last);
+  r.lastMatchedAppend = Math.max(r.lastMatchedAppend, last);
   // Rule 5: follow the leader's commit index, up to the last new entry.
   if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
-  if (!m.isNotice) acknowledge(r, last);
+  if (!m.isOneWay) acknowledge(r, last);
 }
 
 function rejectAppend(r: Core, m: Message): void {
@@ -30,7 +30,7 @@ function rejectAppend(r: Core, m: Message): void {
   resp.reject = true;
   resp.rejectHint = hint;
   resp.logTerm = Math.max(r.log.term(hint), 0);
-  r.trace?.(`refuses the append after ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
+  r.trace?.(`rejects the append after ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
   resp.commit = r.log.committed;
   r.send(resp);
 }
@@ -47,15 +47,18 @@ function acknowledge(r: Core, index: number): void {
 
 /** The paper's heartbeat is an empty append. As in etcd, it is a message of its own here, which names no previous entry. */
 export function handleHeartbeat(r: Core, m: Message): void {
-  r.lostEntries.heardClaim(m.commit);
-  // Our disk may have gone back since we acknowledged the leader's log, so commit only what is known to match.
-  const matched = r.lostEntries.matchedIndex(r.term);
-  if (r.log.commitTo(Math.min(m.commit, matched))) r.trace?.(`commits up to ${r.log.committed}`);
+  // Rule 5: follow the leader's commit index, as far as our log is known to match the leader's.
+  if (r.log.commitTo(Math.min(m.commit, matchedIndex(r)))) r.trace?.(`commits up to ${r.log.committed}`);
   const resp = r.message(MessageKind.HeartbeatResp, m.from);
   resp.readRound = m.readRound;
   resp.commit = r.log.committed;
-  r.lostEntries.report(m, resp);
+  r.lostEntries.heardHeartbeat(m, resp, matchedIndex(r));
   r.send(resp);
+}
+
+/** Returns the last index up to which our log is known to equal that of this term's leader. No other member makes entries of its term. */
+function matchedIndex({ log, term, lastMatchedAppend }: Core): number {
+  return log.lastTerm === term ? log.lastIndex : Math.max(lastMatchedAppend, log.committed);
 }
 
 /** The receiver of InstallSnapshot (paper, Figure 13). The server has already received and checked the data. */

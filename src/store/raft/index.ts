@@ -3,7 +3,7 @@ export { ConfChange, ConfChangeType, Entry, EntryType } from './entry.js';
 export { RaftError } from './errors.js';
 export { entryBytes } from './log.js';
 export { MESSAGE_NAMES, Message, MessageKind, NO_ENTRIES } from './message.js';
-export { Raft } from './raft.js';
+export { type LogReader, Raft } from './raft.js';
 export { Ready } from './ready.js';
 export { type PeerStatus, ProgressState, type RaftStatus } from './status.js';
 export {

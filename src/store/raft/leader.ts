@@ -6,8 +6,9 @@ import { isFromBeforeLoss, takeReport } from './lost-entries.js';
 import type { Message } from './message.js';
 import type { Progress } from './progress.js';
 import { confirmReads, leadPostponedReads } from './read-index.js';
-import { nudge, sendHeartbeat, sendTimeoutNow } from './replication.js';
+import { resendAppend, sendHeartbeat, sendTimeoutNow } from './replication.js';
 import { ProgressState } from './status.js';
+import type { NodeId } from './types.js';
 import { NONE, Role } from './types.js';
 
 /** Updates the member's nextIndex and matchIndex after a success, and retries from an earlier entry after a failure (paper, Figure 2). */
@@ -71,8 +72,17 @@ function handleRejection(r: Core, p: Progress, m: Message): void {
   // The member's terms up to the hint are at most m.logTerm, so skip our entries with higher terms.
   const hint = m.logTerm > 0 ? r.log.findConflictByTerm(m.rejectHint, m.logTerm) : m.rejectHint;
   if (!p.maybeDecrease(m.index, hint)) return;
-  r.trace?.(`hears that ${name(p.id)} refuses ${m.index}: goes on from ${p.next}`);
+  r.trace?.(`hears that ${name(p.id)} rejects ${m.index}: goes on from ${p.next}`);
   p.check();
+  r.mustReplicate = true;
+}
+
+/** Falls back to probing, since messages to the member were lost. */
+export function reportUnreachable(r: Core, id: NodeId): void {
+  const p = r.role === Role.Leader ? r.tracker.get(id) : undefined;
+  if (p === undefined || p.state !== ProgressState.Replicate || id === r.id) return;
+  r.trace?.(`takes ${name(id)} for unreachable`);
+  p.becomeProbe();
   r.mustReplicate = true;
 }
 
@@ -82,9 +92,9 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   p.recentActive = true;
   p.commit = Math.max(p.commit, m.commit);
   if (takeReport(p, m, r.log.lastIndex)) r.trace?.(`hears that ${name(p.id)} lost entries and has ${m.index} left`);
-  if (p.nudge) {
-    p.nudge = false;
-    nudge(r, p);
+  if (p.mayResend) {
+    p.mayResend = false;
+    resendAppend(r, p);
   }
   if (m.readRound > p.readRound) {
     assert(
@@ -117,7 +127,7 @@ export function tickLeader(r: Core): void {
     r.heartbeatElapsed = 0;
     const round = r.reads.hasPending ? r.reads.round : 0;
     for (const p of r.tracker.peers) {
-      p.nudge = true;
+      p.mayResend = true;
       r.lazyReplication.heartbeatSent(p);
       if (p.id !== r.id) sendHeartbeat(r, p, round);
     }

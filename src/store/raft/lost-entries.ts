@@ -10,7 +10,7 @@ import type { Progress } from './progress.js';
  * The commit index of a heartbeat is called a claim here. With it, the leader claims that we have acknowledged its log up to that index.
  */
 export class LostEntries {
-  /** The member neither votes nor campaigns until the server calls `Raft.voteAgain`. */
+  /** The member neither votes nor campaigns until the server calls `voteAgain`. */
   withholdsVote: boolean;
   /** A random number that identifies this run of the process if the disk has lost entries, else 0. */
   readonly session: number;
@@ -18,8 +18,6 @@ export class LostEntries {
   leaderLacksCommitted = false;
   readonly #log: RaftLog;
   readonly #trace: ResolvedConfig['tracer'];
-  /** The highest index at which an append of this term's leader has matched our log, in this process. */
-  #matched = 0;
   /** The claim of this term's last heartbeat. */
   #claim = 0;
   /** We have rejected an append at or below #claim since that heartbeat. */
@@ -34,20 +32,27 @@ export class LostEntries {
     this.session = withholdsVote ? rng.below(0x7fff_ffff) + 1 : 0;
   }
 
-  /** An index that the leader says we have acknowledged, although our log lacks that entry; else 0. */
+  /**
+   * An index that the leader says we have acknowledged, although our log lacks that entry; else 0. Unless the vote is withheld, the
+   * server must stop, and start again with `withholdVote`.
+   */
   get lostIndex(): number {
     return this.#falseClaim > this.#log.committed ? this.#falseClaim : 0;
   }
 
+  /**
+   * Ends a withheld vote. Call it once an entry that this process has proposed is committed and on our disk. The leader appended that
+   * entry after the loss, so it follows all entries that we had acknowledged.
+   */
+  voteAgain(): void {
+    this.withholdsVote = false;
+    this.#trace?.('is caught up and votes again');
+  }
+
   termChanged(): void {
-    this.#matched = 0;
     this.#claim = 0;
     this.#falseClaim = 0;
     this.leaderLacksCommitted = false;
-  }
-
-  appendMatched(lastIndex: number): void {
-    this.#matched = Math.max(this.#matched, lastIndex);
   }
 
   /**
@@ -70,27 +75,18 @@ export class LostEntries {
     return true;
   }
 
-  heardClaim(index: number): void {
-    this.#claim = index;
-    this.#hasRejectedClaim = false;
-    if (index > this.#log.lastIndex) this.#falseClaim = index;
-  }
-
-  /** Returns the last index up to which our log is known to equal that of this term's leader. No other member makes entries of its term. */
-  matchedIndex(term: number): number {
-    const log = this.#log;
-    return log.lastTerm === term ? log.lastIndex : Math.max(this.#matched, log.committed);
-  }
-
   /**
-   * Reports the loss in the response to a heartbeat, until heartbeats echo our session. It does so even if our vote has returned, because
-   * a leader that holds an earlier session ignores our acknowledgements.
+   * Checks a heartbeat's claim, and reports a loss in the response until heartbeats echo our session. It does so even if our vote has
+   * returned, because a leader that holds an earlier session ignores our acknowledgements.
    */
-  report(heartbeat: Message, response: Message): void {
+  heardHeartbeat(heartbeat: Message, response: Message, matchedIndex: number): void {
+    this.#claim = heartbeat.commit;
+    this.#hasRejectedClaim = false;
+    if (this.#claim > this.#log.lastIndex) this.#falseClaim = this.#claim;
     response.session = this.session;
     if (this.session === 0 || heartbeat.session === this.session) return;
     response.reject = true;
-    response.index = Math.min(this.matchedIndex(heartbeat.term), this.#log.stable);
+    response.index = Math.min(matchedIndex, this.#log.stable);
   }
 }
 

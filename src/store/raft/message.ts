@@ -48,7 +48,7 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  *
  * | kind | logTerm, index | commit | other |
  * |---|---|---|---|
- * | App | the entry before `entries` | the leader's | entries, isNotice |
+ * | App | the entry before `entries` | the leader's | entries, isOneWay |
  * | AppResp | index: the last entry known to match; if rejected, the `index` of that append | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session and hasNoLocalClients |
  * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; isForTransfer |
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
@@ -96,15 +96,15 @@ export class Message {
     this.snapshot = null;
   }
 
-  /** App: the append only announces the commit index, and needs no response. etcd and Keel 0.2 respond anyway. */
-  get isNotice(): boolean {
+  /** App: the append only announces the commit index, and needs no response. A peer that does not know this flag, such as etcd, responds anyway. */
+  get isOneWay(): boolean {
     return this.context === 1;
   }
-  set isNotice(isNotice: boolean) {
-    this.context = Number(isNotice);
+  set isOneWay(isOneWay: boolean) {
+    this.context = Number(isOneWay);
   }
 
-  /** AppResp: no client watches or reads at the sender. etcd and Keel 0.2 never report this. */
+  /** AppResp: no client watches or reads at the sender. Without this flag, which etcd never sets, nothing is held back from the sender. */
   get hasNoLocalClients(): boolean {
     return this.context === 1;
   }

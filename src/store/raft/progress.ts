@@ -35,7 +35,7 @@ export class Progress {
   /** Newest round of reads that the member confirmed. */
   readRound = 0;
   /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
-  nudge = false;
+  mayResend = false;
   readonly inflights: Inflights;
 
   // --- for lazy-replication.ts ---
@@ -51,7 +51,7 @@ export class Progress {
 
   /** The member's session, which is nonzero after a restart that lost entries. Acknowledgements of other sessions are then ignored. */
   session = 0;
-  /** Index that the member must reach before heartbeats echo its session. Keel up to 0.9 votes again at that echo. */
+  /** Heartbeats echo the member's session only once it has reached this index, because a peer of Keel 0.9 or older votes again at the echo. */
   owed = 0;
 
   constructor(id: NodeId, isLearner: boolean, maxInflightMessages: number, maxInflightBytes: number) {
@@ -76,7 +76,7 @@ export class Progress {
     this.readRound = 0;
     this.session = 0;
     this.owed = 0;
-    this.nudge = false;
+    this.mayResend = false;
     this.inflights.reset();
   }
 

@@ -4,8 +4,10 @@ import { validate } from './config.js';
 import { Core, name } from './core.js';
 import { maybeCampaign, tickElection, voteSynced } from './election.js';
 import { ConfChange, Entry, EntryType } from './entry.js';
-import { setHasLocalClients } from './follower.js';
-import { afterMatch, tickLeader } from './leader.js';
+import type { LostEntriesControl } from './extensions.js';
+import { LazyReplicationControl, QuickFailoverControl } from './extensions.js';
+import { afterMatch, reportUnreachable, tickLeader } from './leader.js';
+import type { RaftLog } from './log.js';
 import { entryBytes } from './log.js';
 import { applyConfChange } from './membership.js';
 import type { Message } from './message.js';
@@ -19,6 +21,13 @@ import { step } from './step.js';
 import type { ConfState, NodeId, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
 import { NONE, Role } from './types.js';
 
+export type LogReader = Readonly<
+  Pick<
+    RaftLog,
+    'firstIndex' | 'lastIndex' | 'stable' | 'appliedStable' | 'term' | 'at' | 'bytes' | 'aheadBytes' | 'compactableTo'
+  >
+>;
+
 /**
  * Consensus of one member as a pure state machine. Inputs change the state at once, and `ready()` returns the work that
  * follows from them. There is no I/O, clock, timer or promise: the same inputs give the same outputs.
@@ -28,6 +37,12 @@ import { NONE, Role } from './types.js';
  */
 export class Raft {
   readonly id: NodeId;
+  /** The entries in memory, and how far they are on our disk. */
+  readonly log: LogReader;
+  // Keel's three extensions have their own names, and a first reading can skip them.
+  readonly lostEntries: LostEntriesControl;
+  readonly quickFailover: QuickFailoverControl;
+  readonly lazyReplication: LazyReplicationControl;
   readonly #core: Core;
   #token = 0;
   #persistedToken = 0;
@@ -42,6 +57,10 @@ export class Raft {
   constructor(config: RaftConfig) {
     this.#core = new Core(validate(config));
     this.id = config.id;
+    this.log = this.#core.log;
+    this.lostEntries = this.#core.lostEntries;
+    this.quickFailover = new QuickFailoverControl(this.#core);
+    this.lazyReplication = new LazyReplicationControl(this.#core);
     const { hardState } = config.initial;
     this.#hardTerm = hardState.term;
     this.#hardVote = hardState.vote;
@@ -70,53 +89,6 @@ export class Raft {
   get lastIndex(): number {
     return this.#core.log.lastIndex;
   }
-  /** Index of the last entry on our own disk. */
-  get stableIndex(): number {
-    return this.#core.log.stable;
-  }
-  /** Index of the last entry that is both applied and on our own disk. */
-  get appliedStableIndex(): number {
-    return this.#core.log.appliedStable;
-  }
-  /** Estimated bytes of the entries that were handed out to be applied, and that our own disk does not have yet. */
-  get aheadBytes(): number {
-    return this.#core.log.aheadBytes;
-  }
-  /** Index of the oldest entry in memory. */
-  get firstIndex(): number {
-    return this.#core.log.firstIndex;
-  }
-  /** Whether the member neither votes nor campaigns (InitialState.withholdVote). */
-  get withholdsVote(): boolean {
-    return this.#core.lostEntries.withholdsVote;
-  }
-  /**
-   * An index that the leader says we have acknowledged, although our log lacks that entry; else 0. Unless the vote is withheld, the
-   * caller must stop, and start again with `withholdVote`.
-   */
-  get lostIndex(): number {
-    return this.#core.lostEntries.lostIndex;
-  }
-  /** Whether the leader lacks an entry that we have committed, so that it can never catch us up with entries. */
-  get leaderLacksCommitted(): boolean {
-    return this.#core.lostEntries.leaderLacksCommitted;
-  }
-  /** @returns -1 if the log does not have `index` */
-  termAt(index: number): number {
-    return this.#core.log.term(index);
-  }
-  /** @param index from `firstIndex` to `lastIndex` */
-  entryAt(index: number): Entry {
-    return this.#core.log.at(index);
-  }
-  /** Estimated bytes of the entries in memory. */
-  get logBytes(): number {
-    return this.#core.log.bytes;
-  }
-  /** Lowest index whose compaction leaves at most `bytes` in memory, or else `appliedStableIndex`. */
-  compactableTo(bytes: number): number {
-    return this.#core.log.compactableTo(bytes);
-  }
   /** Whether this member is a learner. Read at every client call. */
   get isLearner(): boolean {
     return this.#core.tracker.get(this.id)?.isLearner === true;
@@ -144,8 +116,8 @@ export class Raft {
   /** Appends an entry for each of `datas`, all or none. Keeps the buffers, which must not change. */
   propose(datas: readonly Buffer[]): ProposeResult {
     const r = this.#core;
-    const refused = this.#refusal();
-    if (refused !== null) return refused;
+    const rejection = this.#rejection();
+    if (rejection !== null) return rejection;
     const entries: Entry[] = [];
     let index = r.log.lastIndex;
     let bytes = 0;
@@ -165,18 +137,18 @@ export class Raft {
 
   /** Appends a configuration change, which takes effect on each member when it is applied there. */
   proposeConfChange(cc: ConfChange): ProposeResult {
-    const refused = this.confChangeRefusal();
-    if (refused !== null) return refused;
+    const rejection = this.confChangeRejection();
+    if (rejection !== null) return rejection;
     const r = this.#core;
     r.pendingConfIndex = r.log.lastIndex + 1;
     r.appendOwn([new Entry(EntryType.CONF_CHANGE, r.term, r.pendingConfIndex, ConfChange.encode(cc))]);
     return 'accepted';
   }
 
-  /** Reason why a configuration change would be refused now; null if it would be accepted. */
-  confChangeRefusal(): ProposeResult | null {
-    const refused = this.#refusal();
-    if (refused !== null) return refused;
+  /** Reason why a configuration change would be rejected now; null if it would be accepted. */
+  confChangeRejection(): ProposeResult | null {
+    const rejection = this.#rejection();
+    if (rejection !== null) return rejection;
     const r = this.#core;
     // Wait for a commit in this term. Otherwise leaders of two terms could each have an uncommitted change, and their majorities need not
     // overlap. Ongaro reported this bug of the published algorithm in 2015.
@@ -184,7 +156,7 @@ export class Raft {
     return r.pendingConfIndex > r.log.applied ? 'dropped-conf-pending' : null;
   }
 
-  #refusal(): ProposeResult | null {
+  #rejection(): ProposeResult | null {
     const r = this.#core;
     if (r.role !== Role.Leader) return r.leader === NONE ? 'dropped-no-leader' : 'not-leader';
     return r.leadTransferee === NONE && r.leavingIndex === 0 ? null : 'dropped-transferring';
@@ -192,7 +164,7 @@ export class Raft {
 
   /**
    * Puts a committed configuration change into effect. Call it before `applied()` with the change's index, and with
-   * nodeId 0n (or not at all) if the state machine refused the change.
+   * nodeId 0n (or not at all) if the state machine rejected the change.
    * @returns the new configuration
    */
   applyConfChange(cc: ConfChange): ConfState {
@@ -217,7 +189,7 @@ export class Raft {
   }
 
   /**
-   * Leader: transfers leadership to a voter (thesis 3.10). Proposals are refused until the target leads or an election
+   * Leader: transfers leadership to a voter (thesis 3.10). Proposals are rejected until the target leads or an election
    * timeout has passed.
    */
   transferLeadership(target: NodeId): TransferResult {
@@ -236,43 +208,14 @@ export class Raft {
     return 'started';
   }
 
-  /**
-   * Ends a withheld vote. Call it once an entry that this process has proposed is committed and on our disk. The leader appended that
-   * entry after the loss, so it follows all entries that we had acknowledged.
-   */
-  voteAgain(): void {
-    this.#core.lostEntries.withholdsVote = false;
-    this.#core.trace?.('is caught up and votes again');
-  }
-
   /** Campaigns now, as if the election timeout had passed. */
   campaign(): void {
     maybeCampaign(this.#core);
   }
 
-  /**
-   * Reports evidence that the process of `id` is gone, such as a refused connection. If `id` was our leader, the voters campaign without
-   * waiting for the election timeout (quick-failover.ts).
-   */
-  peerDown(id: NodeId): void {
-    const r = this.#core;
-    if (r.role === Role.Leader) {
-      this.reportUnreachable(id);
-      return;
-    }
-    if (id !== r.leader || r.role !== Role.Follower || r.quickFailover.isLeaderDown) return;
-    r.trace?.(`takes leader ${name(id)} for dead`);
-    if (r.quickFailover.begin()) maybeCampaign(r);
-  }
-
   /** Reports that messages to `id` were lost, so that replication falls back to probing. */
   reportUnreachable(id: NodeId): void {
-    const r = this.#core;
-    const p = r.role === Role.Leader ? r.tracker.get(id) : undefined;
-    if (p === undefined || p.state !== ProgressState.Replicate || id === r.id) return;
-    r.trace?.(`takes ${name(id)} for unreachable`);
-    p.becomeProbe();
-    r.mustReplicate = true;
+    reportUnreachable(this.#core, id);
   }
 
   /**
@@ -290,7 +233,7 @@ export class Raft {
     p.paused = true;
   }
 
-  /** Lets committed entries be applied before our own disk has them, until `aheadBytes` reaches `bytesMax`. The initial limit is 0. */
+  /** Lets committed entries be applied before our own disk has them, until `log.aheadBytes` reaches `bytesMax`. The initial limit is 0. */
   applyAhead(bytesMax: number): void {
     this.#core.log.aheadBytesMax = bytesMax;
   }
@@ -300,42 +243,9 @@ export class Raft {
     this.#core.mustReplicate = true;
   }
 
-  // --- lazy replication (lazy-replication.ts) ---
-
-  /**
-   * Leader: holds back the commit index from members without local clients, and also the entries if the last commit did not
-   * need that member. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
-   */
-  replicateLazily(isLazy: boolean): void {
-    if (isLazy === this.#core.lazyReplication.isOn) return;
-    this.#core.lazyReplication.isOn = isLazy;
-    this.#core.mustReplicate = true;
-  }
-
-  /** Leader: whether the commit index or entries are held back from some member. */
-  get hasUnsent(): boolean {
-    return this.#core.role === Role.Leader && this.#core.lazyReplication.hasUnsent;
-  }
-
-  /** Leader: sends the entries and the commit index that were held back, with the next Ready. */
-  sendHeld(): void {
-    this.#core.lazyReplication.isDue = true;
-    this.#core.mustReplicate = true;
-  }
-
-  /** Reports whether clients watch or read at this member, which then needs every commit without delay. Initially true. */
-  setHasLocalClients(hasLocalClients: boolean): void {
-    setHasLocalClients(this.#core, hasLocalClients);
-  }
-
-  /** Leader: notes that `id` forwarded a proposal and waits for its commit. */
-  waits(id: NodeId): void {
-    if (this.#core.role === Role.Leader) this.#core.lazyReplication.clientWaitsAt(id);
-  }
-
   // --- reports of the server's progress ---
 
-  /** Drops the entries up to `index` <= `appliedStableIndex` from memory. Keep some for members that lag. */
+  /** Drops the entries up to `index` <= `log.appliedStable` from memory. Keep some for members that lag. */
   compact(index: number): void {
     this.#core.log.compact(index);
   }

@@ -11,7 +11,7 @@ export interface PendingRead {
   readonly from: NodeId;
 }
 
-/** Maximum number of waiting reads. Further reads are refused, and members retry them. */
+/** Maximum number of waiting reads. Further reads are rejected, and members retry them. */
 const READS_MAX = 16_384;
 
 /**

@@ -26,51 +26,25 @@ export function flushAppends(r: Core): void {
   r.lazyReplication.isDue = false;
 }
 
-/**
- * Sends one append, or a snapshot if the log no longer has what `p` needs.
- * @param evenIfEmpty sends an append even without new entries or a new commit index, to get a response
- * @returns true if a message was sent
- */
-function maybeSendAppend(r: Core, p: Progress, { evenIfEmpty = false } = {}): boolean {
-  if (p.isPaused) {
-    // An empty append finds out whether the messages that fill the window were lost.
-    if (!(evenIfEmpty && p.state === ProgressState.Replicate)) return false;
-    return sendAppend(r, p, { withEntries: false });
-  }
-  if (evenIfEmpty) return sendAppend(r, p);
+/** @returns true if a message was sent */
+function maybeSendAppend(r: Core, p: Progress): boolean {
+  if (p.isPaused) return false;
   const hasEntries = p.next <= r.log.lastIndex;
+  const isLazy = r.lazyReplication.holdsBack(p);
+  if (hasEntries && !isLazy) return sendAppend(r, p);
   // A member that is replicated lazily learns the commit index later, and then applies many entries in one turn.
-  if (r.lazyReplication.holdsBack(p)) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
-  if (hasEntries) return sendAppend(r, p);
+  if (isLazy) return hasEntries && p.isInQuorum && sendAppend(r, p, { commit: p.sentCommit });
   if (p.sentCommit >= r.log.committed) return false;
   // Announce the commit index. Ask for a response only in a probe, or during a change of members or leader: a leader that leaves must learn
   // which members know of the change.
-  return sendAppend(r, p, { isNotice: p.state === ProgressState.Replicate && !r.isChanging });
+  return sendAppend(r, p, { isOneWay: p.state === ProgressState.Replicate && !r.isChanging });
 }
 
-/** Asks a member where its log is, in case an append or its response was lost. */
-export function nudge(r: Core, p: Progress): void {
-  if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
-    // Probe without entries. On a slow link the first probe may still be in flight, and a copy per heartbeat would saturate the link.
-    sendAppend(r, p, { withEntries: false });
-    return;
-  }
-  p.paused = false;
-  if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, { evenIfEmpty: true });
-}
-
-function lacksLittle(r: Core, p: Progress): boolean {
-  if (p.next < r.log.firstIndex) return false;
-  let bytes = 0;
-  for (let i = p.next; i <= r.log.lastIndex && bytes <= SMALL_PROBE_BYTES; i++) bytes += entryBytes(r.log.at(i));
-  return bytes <= SMALL_PROBE_BYTES;
-}
-
-/** @param isNotice the append has no entries, and its response would tell us nothing */
+/** Sends one append, or a snapshot if the log no longer has what `p` needs. @returns true if a message was sent */
 function sendAppend(
   r: Core,
   p: Progress,
-  { withEntries = true, commit = r.log.committed, isNotice = false } = {},
+  { withEntries = true, commit = r.log.committed, isOneWay = false } = {},
 ): boolean {
   const prev = p.next - 1;
   const isOlder = p.next < r.log.firstIndex;
@@ -83,7 +57,7 @@ function sendAppend(
   m.logTerm = prevTerm;
   m.commit = commit;
   m.entries = entries;
-  m.isNotice = isNotice;
+  m.isOneWay = isOneWay;
   assert(prev === 0 || prevTerm > 0, () => `raft: an append after ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);
@@ -125,6 +99,26 @@ function maybeSendSnapshot(r: Core, p: Progress): boolean {
   m.snapshot = s;
   r.send(m);
   return true;
+}
+
+/** Sends an append even without news, in case an earlier append or its response was lost. */
+export function resendAppend(r: Core, p: Progress): void {
+  if (p.state === ProgressState.Probe && p.paused && !isProbeSmall(r, p)) {
+    // Probe without entries. On a slow link the first probe may still be in flight, and a copy per heartbeat would saturate the link.
+    sendAppend(r, p, { withEntries: false });
+    return;
+  }
+  p.paused = false;
+  const isBehind = p.state === ProgressState.Replicate && p.match < r.log.lastIndex;
+  // If the window is full, an empty append finds out whether the messages in it were lost.
+  if (p.state === ProgressState.Probe || isBehind) sendAppend(r, p, { withEntries: !p.isPaused });
+}
+
+function isProbeSmall(r: Core, p: Progress): boolean {
+  if (p.next < r.log.firstIndex) return false;
+  let bytes = 0;
+  for (let i = p.next; i <= r.log.lastIndex && bytes <= SMALL_PROBE_BYTES; i++) bytes += entryBytes(r.log.at(i));
+  return bytes <= SMALL_PROBE_BYTES;
 }
 
 /** @param round the round of reads that the response confirms; 0 for none */

@@ -50,7 +50,12 @@ const tuning = [
     'Math.min(m.commit, last)',
     'Math.min(m.commit, r.log.lastIndex)',
   ),
-  bug('heartbeat-of-0.9.0', 'raft/follower', 'Math.min(m.commit, matched)', 'Math.min(m.commit, r.log.lastIndex)'),
+  bug(
+    'heartbeat-of-0.9.0',
+    'raft/follower',
+    'Math.min(m.commit, matchedIndex(r))',
+    'Math.min(m.commit, r.log.lastIndex)',
+  ),
   bug(
     'learner-counts-for-commit',
     'raft/tracker',

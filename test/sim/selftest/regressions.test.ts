@@ -222,7 +222,7 @@ describe('a write that the disk has lost', () => {
       faultOf(kind).act(scene, { id: 0, at: 0, kind, who: [-1], forMs: 200, n: 0 }, [node], new Rng(1));
       put(node, 'k');
       cluster.run(100);
-      const synced = node.member?.inside.raft.stableIndex as number;
+      const synced = node.member?.inside.raft.log.stable as number;
       node.crash('none');
       scene.keepAway(node, 10_000);
       cluster.run(5000, () => node.member !== null);

@@ -52,7 +52,7 @@ test('a member without a quorum tells its term and last index without a login, a
   await second.stop();
   await expect.poll(() => first.member.hasLeader).toBe(false);
   const { raft } = first.member.inside;
-  const position = { term: raft.term, last_index: raft.lastIndex, last_term: raft.termAt(raft.lastIndex) };
+  const position = { term: raft.term, last_index: raft.lastIndex, last_term: raft.log.term(raft.lastIndex) };
   expect(position.last_index).toBeGreaterThan(5);
   expect(await metricsAt(first.clientUrls[0]!, 'keel_raft_')).toEqual(position);
   await first.stop();

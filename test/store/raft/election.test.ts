@@ -40,7 +40,7 @@ describe('a campaign', () => {
   it('is lost when a majority refuses', () => {
     const d = candidate();
     d.step(K.VoteResp, 2, { reject: true });
-    expect([d.raft.role, d.traced]).toEqual([Role.Candidate, ['is refused the vote of 2']]);
+    expect([d.raft.role, d.traced]).toEqual([Role.Candidate, ['is denied the vote of 2']]);
     d.step(K.VoteResp, 3, { reject: true });
     expect(d.raft.status()).toMatchObject({ role: Role.Follower, term: 1, vote: 1n, leader: NONE });
   });
@@ -189,7 +189,7 @@ describe('a voter', () => {
     const d = voter(2);
     expect(d.step(K.Vote, 2, last)).toEqual(['1->2 MsgVoteResp term=2']);
     expect(d.step(K.Vote, 3, last)).toEqual(['1->3 MsgVoteResp term=2 reject']);
-    expect(d.traced).toEqual(['refuses 3 the vote for term 2: our vote is given']);
+    expect(d.traced).toEqual(['rejects 3 the vote for term 2: our vote is given']);
     expect(d.raft.status().vote).toBe(2n);
   });
 
@@ -210,7 +210,7 @@ describe('a voter', () => {
   ])('refuses %s in its own term', (_, index, logTerm) => {
     const d = voter();
     expect(d.step(K.PreVote, 3, { index, logTerm, term: 3 })).toEqual(['1->3 MsgPreVoteResp term=2 reject']);
-    expect(d.traced).toEqual(['refuses 3 the pre-vote for term 3: our log is better']);
+    expect(d.traced).toEqual(['rejects 3 the pre-vote for term 3: our log is better']);
   });
 
   it('ignores candidates for exactly one election timeout after it heard the leader', () => {

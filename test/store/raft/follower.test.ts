@@ -14,15 +14,15 @@ describe('a follower that gets an append', () => {
     expect(d.step(K.App, 2, { index: 1, logTerm: 1 })).toEqual(['1->2 MsgAppResp term=1 index=2 commit=2']);
   });
 
-  it('takes the commit index of a notice without a response', () => {
+  it('takes the commit index of an announcement without a response', () => {
     const d = follower({ log: entries([1, 1]) });
-    expect(d.step(K.App, 2, { index: 2, logTerm: 1, commit: 2, isNotice: true })).toEqual([]);
+    expect(d.step(K.App, 2, { index: 2, logTerm: 1, commit: 2, isOneWay: true })).toEqual([]);
     expect([d.raft.commitIndex, d.traced]).toEqual([2, ['commits up to 2']]);
   });
 
-  it('refuses a notice that does not continue its log, and says where the logs may match', () => {
+  it('rejects an announcement that does not continue its log, and says where the logs may match', () => {
     const d = follower({ log: entries([1, 3, 3]), commit: 1 });
-    expect(d.step(K.App, 2, { index: 5, logTerm: 2, isNotice: true })).toEqual([
+    expect(d.step(K.App, 2, { index: 5, logTerm: 2, isOneWay: true })).toEqual([
       '1->2 MsgAppResp term=3 reject index=5 hint=1/1 commit=1',
     ]);
   });
@@ -38,7 +38,7 @@ describe('a follower that gets a snapshot', () => {
   ])('keeps its log and reports its commit index if the snapshot is one %s', (_, snapshot, line) => {
     const d = three();
     expect(d.step(K.Snap, 2, { snapshot })).toEqual(['1->2 MsgAppResp term=2 index=2 commit=2']);
-    expect(d.raft.firstIndex).toBe(1);
+    expect(d.raft.log.firstIndex).toBe(1);
     expect(d.raft.lastIndex).toBe(3);
     expect(d.traced).toEqual([line]);
   });
@@ -55,11 +55,11 @@ describe('a follower that gets a snapshot', () => {
     expect(d.step(K.Snap, 2, { snapshot: snapshotAt(2, 9, [2, 4], [1]) })).toEqual([]);
     expect(d.raft.isLearner).toBe(false);
     expect(d.raft.appliedIndex).toBe(2);
-    expect(d.raft.stableIndex).toBe(2);
+    expect(d.raft.log.stable).toBe(2);
     expect(d.persist()).toEqual(['1->2 MsgAppResp term=2 index=9 commit=9']);
     expect(d.raft.isLearner).toBe(true);
     expect(d.raft.appliedIndex).toBe(9);
-    expect(d.raft.stableIndex).toBe(9);
+    expect(d.raft.log.stable).toBe(9);
     expect(d.raft.confState).toEqual({ voters: [2n, 4n], learners: [1n] });
   });
 
@@ -79,7 +79,7 @@ describe('a follower that gets a snapshot', () => {
 
 describe('a follower without clients', () => {
   const setClients = (d: Driver, hasLocalClients: boolean) =>
-    d.input((raft) => raft.setHasLocalClients(hasLocalClients));
+    d.input((raft) => raft.lazyReplication.setHasLocalClients(hasLocalClients));
   const append = { entries: entries([1]), commit: 1 };
 
   it('says so in its acknowledgements', () => {

@@ -4,13 +4,15 @@ import type { Driver, DriverOptions } from './support/driver.js';
 import { beat, change, follower, leader, newLeader, to } from './support/driver.js';
 import { entries } from './support/solo.js';
 
-const waits = (d: Driver, id: bigint) => d.input((raft) => raft.waits(id));
-const sendHeld = (d: Driver) => d.input((raft) => raft.sendHeld());
+const waits = (d: Driver, id: bigint) => d.input((raft) => raft.lazyReplication.clientWaitsAt(id));
+const sendHeld = (d: Driver) => d.input((raft) => raft.lazyReplication.sendHeld());
 
 describe('nothing counts as held back', () => {
-  it('from members whose probes are not answered', () => expect(newLeader().raft.hasUnsent).toBe(false));
+  it('from members whose probes are not answered', () =>
+    expect(newLeader().raft.lazyReplication.hasUnsent).toBe(false));
 
-  it('by a follower', () => expect(follower({ log: entries([1]), commit: 1 }).raft.hasUnsent).toBe(false));
+  it('by a follower', () =>
+    expect(follower({ log: entries([1]), commit: 1 }).raft.lazyReplication.hasUnsent).toBe(false));
 });
 
 describe('a leader that replicates lazily', () => {
@@ -21,7 +23,7 @@ describe('a leader that replicates lazily', () => {
   function lazyLeader(options: DriverOptions = {}): Driver {
     const d = leader(options);
     for (const id of [2, 3, ...(options.learners ?? [])]) d.ack(id, 1, noClients);
-    d.input((raft) => raft.replicateLazily(true));
+    d.input((raft) => raft.lazyReplication.setEnabled(true));
     return d;
   }
 
@@ -33,13 +35,13 @@ describe('a leader that replicates lazily', () => {
 
   it('sends everything to members that have not said that they have no local clients', () => {
     const d = leader();
-    d.input((raft) => raft.replicateLazily(true));
+    d.input((raft) => raft.lazyReplication.setEnabled(true));
     expect(d.propose('a')).toEqual([`1->2 ${A}`, `1->3 ${A}`]);
   });
 
   it('sends entries only to the last quorum, and the commit index to nobody', () => {
     const d = lazyLeader();
-    expect([d.propose('a'), d.raft.hasUnsent]).toEqual([[`1->2 ${A}`], true]);
+    expect([d.propose('a'), d.raft.lazyReplication.hasUnsent]).toEqual([[`1->2 ${A}`], true]);
     expect(d.ack(2, 2, noClients)).toEqual([]);
     expect(d.propose('b')).toEqual(['1->2 MsgApp term=1 prev=1/2 commit=1 [1/3 b]']);
   });
@@ -54,7 +56,7 @@ describe('a leader that replicates lazily', () => {
 
   it('expects every voter in the quorum until the first commit of its term', () => {
     const d = newLeader({ voters: [1, 2, 3, 4, 5] });
-    d.input((raft) => raft.replicateLazily(true));
+    d.input((raft) => raft.lazyReplication.setEnabled(true));
     d.ack(2, 1, noClients);
     expect(d.propose('a')).toEqual(['1->2 MsgApp term=1 prev=1/1 [1/2 a]']);
   });
@@ -68,7 +70,7 @@ describe('a leader that replicates lazily', () => {
   });
 
   it.each<[string, (d: Driver) => string[]]>([
-    ['it stops replicating lazily', (d) => d.input((raft) => raft.replicateLazily(false))],
+    ['it stops replicating lazily', (d) => d.input((raft) => raft.lazyReplication.setEnabled(false))],
     ['a client waits there', (d) => waits(d, 3n)],
     ['the member reports a client', (d) => d.ack(3, 1)],
     ['leadership is handed to the member', (d) => d.input((raft) => raft.transferLeadership(3n))],

@@ -69,7 +69,7 @@ describe('a proposal', () => {
     const d = make();
     d.propose('a');
     expect(d.result).toEqual(reason);
-    expect(d.raft.confChangeRefusal()).toEqual(reason);
+    expect(d.raft.confChangeRejection()).toEqual(reason);
     expect(d.raft.lastIndex).toBe(0);
   });
 

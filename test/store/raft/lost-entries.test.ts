@@ -43,14 +43,14 @@ describe('a member whose disk lost entries', () => {
     const request = { term: 2, index: 2, logTerm: 1, context: 1 };
     d.step(K.Heartbeat, 2, { session: 1 });
     expect(d.step(K.PreVote, 3, request)).toEqual(['1->3 MsgPreVoteResp term=1 reject']);
-    expect(d.traced).toEqual(['refuses 3 the pre-vote for term 2: our vote is withheld']);
-    d.input((raft) => raft.voteAgain());
+    expect(d.traced).toEqual(['rejects 3 the pre-vote for term 2: our vote is withheld']);
+    d.input((raft) => raft.lostEntries.voteAgain());
     expect(d.step(K.PreVote, 3, request)).toEqual(['1->3 MsgPreVoteResp term=2']);
   });
 
   it('reports its loss until the leader echoes its session, also after its vote has returned', () => {
     const d = damaged();
-    d.input((raft) => raft.voteAgain());
+    d.input((raft) => raft.lostEntries.voteAgain());
     for (const session of [0, 7])
       expect(d.step(K.Heartbeat, 2, { session })).toEqual(['1->2 MsgHeartbeatResp term=1 reject left=2']);
     expect(d.step(K.Heartbeat, 2, { session: 1 })).toEqual(['1->2 MsgHeartbeatResp term=1']);
@@ -98,22 +98,22 @@ describe('a member on an old copy of its disk', () => {
   it('learns of its loss from a heartbeat beyond its log', () => {
     const d = oldCopy(2);
     d.step(K.Heartbeat, 2, { commit: 5 });
-    expect(d.raft.lostIndex).toBe(5);
+    expect(d.raft.lostEntries.lostIndex).toBe(5);
   });
 
   it('learns of its loss from an append that does not match the claim, and does not make the leader repeat it', () => {
     const d = oldCopy(2);
     d.step(K.Heartbeat, 2, { commit: 3 });
-    expect(d.raft.lostIndex).toBe(0);
+    expect(d.raft.lostEntries.lostIndex).toBe(0);
     expect(d.step(K.App, 2, { index: 3, logTerm: 2 })).toEqual([]);
-    expect(d.raft.lostIndex).toBe(3);
+    expect(d.raft.lostEntries.lostIndex).toBe(3);
   });
 
   it('takes a mismatch beyond the claim for an ordinary conflict', () => {
     const d = oldCopy(2);
     d.step(K.Heartbeat, 2, { commit: 1 });
     expect(d.step(K.App, 2, { index: 3, logTerm: 2 })).toEqual([expect.stringContaining('reject')]);
-    expect(d.raft.lostIndex).toBe(0);
+    expect(d.raft.lostEntries.lostIndex).toBe(0);
   });
 });
 
@@ -128,7 +128,7 @@ describe('a leader that old copies have elected', () => {
     const d = new Driver({ log: entries([1, 1, 1]), term: 2, commit: 3 });
     d.step(K.Heartbeat, 2, { commit: 3 });
     d.step(K.App, 2, { index: 3, logTerm: 2 });
-    expect([d.raft.lostIndex, d.raft.leaderLacksCommitted]).toEqual([0, true]);
+    expect([d.raft.lostEntries.lostIndex, d.raft.lostEntries.leaderLacksCommitted]).toEqual([0, true]);
   });
 });
 

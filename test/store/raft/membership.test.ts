@@ -63,7 +63,7 @@ describe('a change of the configuration', () => {
     propose(d, add(5));
     expect([d.result, d.raft.lastIndex]).toEqual(['dropped-conf-pending', 2]);
     d.apply();
-    expect(d.raft.confChangeRefusal()).toBeNull();
+    expect(d.raft.confChangeRejection()).toBeNull();
   });
 
   it('counts as committed at a restart if another change follows it in the log', () => {

@@ -74,8 +74,8 @@ describe('random runs of raft', () => {
     c.get(3).pump();
     const late = c.packets.splice(0);
     c.isolate(1);
-    c.get(2).up.peerDown(1n);
-    c.get(3).up.peerDown(1n);
+    c.get(2).up.quickFailover.peerDown(1n);
+    c.get(3).up.quickFailover.peerDown(1n);
     c.settle();
     expect(c.leader()?.id).toBe(2n);
     c.propose(2, 'new');

@@ -566,7 +566,7 @@ describe('thesis 9.6 pre-vote', () => {
     s.raft.campaign();
     s.pump();
     s.step(K.App, 3, 4);
-    s.raft.peerDown(3n);
+    s.raft.quickFailover.peerDown(3n);
     s.raft.campaign();
     s.pump();
     s.step(K.PreVoteResp, 2, 2);

@@ -5,7 +5,7 @@ import { follower, leader } from './support/driver.js';
 import { entries } from './support/solo.js';
 
 const FIVE = [1, 2, 3, 4, 5];
-const down = (d: Driver, id: bigint) => d.input((raft) => raft.peerDown(id));
+const down = (d: Driver, id: bigint) => d.input((raft) => raft.quickFailover.peerDown(id));
 
 /** A follower that has just learned that its leader, member 2, is gone. */
 function bereft(options: DriverOptions = {}): Driver {

@@ -64,7 +64,7 @@ describe('a Ready', () => {
 
   it('has entries synced, without a hard state that has not changed', () => {
     const raft = following();
-    step(raft, K.App, { entries: entries([1]), isNotice: true });
+    step(raft, K.App, { entries: entries([1]), isOneWay: true });
     const rd = take(raft);
     expect(rd).toMatchObject({ ...NOTHING, entries: [{ index: 1 }], mustSync: true });
   });
@@ -73,7 +73,7 @@ describe('a Ready', () => {
     const raft = following();
     step(raft, K.App, { entries: entries([1]) });
     const write = take(raft);
-    step(raft, K.App, { index: 1, logTerm: 1, commit: 1, isNotice: true });
+    step(raft, K.App, { index: 1, logTerm: 1, commit: 1, isOneWay: true });
     expect(take(raft)).toMatchObject({ ...NOTHING, hardState: { term: 1, vote: NONE, commit: 1 } });
     expect(raft.hasReady()).toBe(false);
     raft.persisted(write.token);
@@ -82,7 +82,7 @@ describe('a Ready', () => {
 
   it('names a new leader, also if the role stays', () => {
     const raft = new Raft(configOf({ term: 1 }));
-    step(raft, K.App, { isNotice: true });
+    step(raft, K.App, { isOneWay: true });
     expect(take(raft)).toMatchObject({ ...NOTHING, softState: { leader: 2n, role: Role.Follower } });
     expect(raft.ready().softState).toBeNull();
   });
@@ -116,8 +116,8 @@ describe('a Ready', () => {
   it('holds no appends of a follower, whatever the server asks for', () => {
     const raft = following({ log: entries([1]) });
     raft.replicate();
-    raft.sendHeld();
-    raft.waits(2n);
+    raft.lazyReplication.sendHeld();
+    raft.lazyReplication.clientWaitsAt(2n);
     expect(raft.hasReady()).toBe(false);
   });
 });
@@ -131,7 +131,7 @@ describe('persisted()', () => {
     });
     expect(tokens).toEqual([2, 3, 4]);
     raft.persisted(3);
-    expect(raft.stableIndex).toBe(2);
+    expect(raft.log.stable).toBe(2);
   });
 
   it.each([
@@ -146,12 +146,12 @@ describe('the log of a member', () => {
   it('can be read, measured and compacted by the server', () => {
     const raft = following({ log: entries([1, 1, 1]), commit: 2 });
     raft.applied(2);
-    expect(raft.logBytes).toBe(96);
+    expect(raft.log.bytes).toBe(96);
     expect(raft.appliedIndex).toBe(2);
-    expect(raft.compactableTo(64)).toBe(1);
+    expect(raft.log.compactableTo(64)).toBe(1);
     raft.compact(1);
-    expect(raft.logBytes).toBe(64);
-    expect(raft.firstIndex).toBe(2);
-    expect(raft.entryAt(2).index).toBe(2);
+    expect(raft.log.bytes).toBe(64);
+    expect(raft.log.firstIndex).toBe(2);
+    expect(raft.log.at(2).index).toBe(2);
   });
 });

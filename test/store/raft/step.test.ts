@@ -18,7 +18,7 @@ describe('the kinds of messages', () => {
 
   it('have the contexts that released members send', () => {
     const contextOf = (fields: Partial<Message>) => Object.assign(new Message(K.App, 1n, 2n, 1), fields).context;
-    const flags = [{ isNotice: true }, { hasNoLocalClients: true }, { isForTransfer: true }, { isNotice: false }];
+    const flags = [{ isOneWay: true }, { hasNoLocalClients: true }, { isForTransfer: true }, { isOneWay: false }];
     expect([...flags, { readRound: 7 }, { readId: 9 }].map(contextOf)).toEqual([1, 1, 1, 0, 7, 9]);
   });
 });

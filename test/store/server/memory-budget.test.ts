@@ -54,7 +54,7 @@ describe('the log of a member with a memory budget', () => {
     const away = cluster.follower;
     away.crash('process');
     cluster.fill(200, 2000);
-    for (const member of cluster.members()) expect(member.inside.raft.logBytes).toBeLessThan(POOLS.caches / 2);
+    for (const member of cluster.members()) expect(member.inside.raft.log.bytes).toBeLessThan(POOLS.caches / 2);
     expect(cluster.catchUp(away)).toBe(0);
   });
 
@@ -80,8 +80,7 @@ describe('the log of a member with a memory budget', () => {
   test('takes no further entries while it is full of entries that are not applied', () => {
     const stepped: unknown[] = [];
     const raft = {
-      logBytes: 101,
-      appliedStableIndex: 1,
+      log: { bytes: 101, appliedStable: 1 },
       commitIndex: 2,
       step: (message: unknown) => stepped.push(message),
     };
@@ -92,7 +91,7 @@ describe('the log of a member with a memory budget', () => {
     const [append, empty] = [[{}], []].map((entries) => ({ kind: MessageKind.App, entries }));
     inbox.onMessages(1n, [append, empty] as never);
     expect(stepped).toEqual([empty]);
-    raft.appliedStableIndex = 2;
+    raft.log.appliedStable = 2;
     inbox.onMessages(1n, [append] as never);
     expect(stepped).toEqual([empty, append]);
   });
@@ -104,10 +103,10 @@ describe('the log of a leader without a memory budget', () => {
     const stuck = cluster.follower;
     stuck.hangDisk();
     cluster.fill(40, 100_000);
-    expect(raftOf(cluster.lead).logBytes).toBeGreaterThan(3 << 20);
+    expect(raftOf(cluster.lead).log.bytes).toBeGreaterThan(3 << 20);
     cluster.run(11_000);
     expect(cluster.lead.member?.inside.hub.activeSince(memberOf(stuck).memberId)).toBeGreaterThanOrEqual(0);
-    expect(raftOf(cluster.lead).logBytes).toBeLessThan(1 << 20);
+    expect(raftOf(cluster.lead).log.bytes).toBeLessThan(1 << 20);
     stuck.releaseDisk();
     cluster.run(20_000, () => raftOf(stuck).appliedIndex === raftOf(cluster.lead).commitIndex);
     expect(memberOf(stuck).metrics().keys).toBe(40);
@@ -128,7 +127,7 @@ describe('a member with a memory budget', () => {
     expect(scaleAt(0.775)).toBeCloseTo(0.5);
     expect(scaleAt(2)).toBe(1 / 8);
     cluster.fill(50, 200);
-    expect(member.inside.raft.logBytes).toBeLessThan(POOLS.buffer / 4);
+    expect(member.inside.raft.log.bytes).toBeLessThan(POOLS.buffer / 4);
     expect(scaleAt(0.5)).toBe(1);
   });
 

@@ -27,9 +27,9 @@ export class LostLog {
   /** Whether the member has withheld its vote, and so answers for its loss itself, or has been caught up without noticing it. */
   isOver(raft: Raft | null): boolean {
     if (this.#isOver || raft === null) return this.#isOver;
-    const term = raft.termAt(raft.stableIndex);
-    const isCaughtUp = term > this.term || (term === this.term && raft.stableIndex >= this.#lastIndex);
-    this.#isOver = isCaughtUp || raft.withholdsVote;
+    const term = raft.log.term(raft.log.stable);
+    const isCaughtUp = term > this.term || (term === this.term && raft.log.stable >= this.#lastIndex);
+    this.#isOver = isCaughtUp || raft.lostEntries.withholdsVote;
     return this.#isOver;
   }
 

@@ -10,13 +10,12 @@ export interface LoggedEntry {
   readonly data: Buffer;
 }
 
-/** Part of raft's state that is checked (store/raft/raft.ts). */
+/** The part of raft's log that is checked. */
 export interface LogView {
-  readonly term: number;
   readonly firstIndex: number;
   readonly lastIndex: number;
   /** Returns the term of an entry; -1 if it is not in the log, or no longer. */
-  termAt(index: number): number;
+  term(index: number): number;
 }
 
 /** An entry as the first log with this index and term had it. */
@@ -60,7 +59,7 @@ export class LogWatch {
   /** Checks the log of a member that has opened its folder. */
   opened(name: string, log: LogView): void {
     for (let index = log.firstIndex; index <= log.lastIndex; index++) {
-      this.#matches(name, index, log.termAt(index), log.termAt(index - 1), -1);
+      this.#matches(name, index, log.term(index), log.term(index - 1), -1);
     }
   }
 
@@ -68,7 +67,7 @@ export class LogWatch {
   appended(name: string, log: LogView, entries: readonly LoggedEntry[]): void {
     const [first] = entries;
     if (first === undefined) return;
-    let before = log.termAt(first.index - 1);
+    let before = log.term(first.index - 1);
     for (const { index, term, type, data } of entries) {
       this.#matches(name, index, term, before, crc32c(data, type));
       before = term;
@@ -104,13 +103,13 @@ export class LogWatch {
   }
 
   /** Checks a new leader, whose term is that of its log. */
-  leads(name: string, log: LogView): void {
-    this.#leaders.set(name, { term: log.term, log });
+  leads(name: string, term: number, log: LogView): void {
+    this.#leaders.set(name, { term, log });
     // By log matching, the newest entry of earlier terms implies all before it.
     for (let index = this.#committed.length - 1; index > 0; index--) {
       const entry = this.#committed[index];
-      if (entry === undefined || entry.in >= log.term) continue;
-      return this.#has(name, log.term, log, index, entry.term, entry.in);
+      if (entry === undefined || entry.in >= term) continue;
+      return this.#has(name, term, log, index, entry.term, entry.in);
     }
   }
 
@@ -128,7 +127,7 @@ export class LogWatch {
 
   #has(name: string, leads: number, log: LogView, index: number, term: number, inTerm: number): void {
     if (index < log.firstIndex) return; // compacted: it was applied, and compared with the others' then
-    const own = log.termAt(index);
+    const own = log.term(index);
     if (own === term) return;
     const seen = own < 0 ? `its log ends at index ${log.lastIndex}` : `an entry of term ${own}`;
     const message = `${name} leads term ${leads} without entry ${index}, which was committed in term ${inTerm}`;

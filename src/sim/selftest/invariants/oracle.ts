@@ -146,11 +146,11 @@ export class Oracle {
 
     watchOwnLog(member, (message) => this.report('I27 own log', `${name} ${message}`));
     this.#logs.follows(name);
-    this.#logs.opened(name, raft);
+    this.#logs.opened(name, raft.log);
     const ready = raft.ready.bind(raft);
     raft.ready = () => {
       const next = ready();
-      if (next.entries.length > 0) this.#logs.appended(name, raft, next.entries);
+      if (next.entries.length > 0) this.#logs.appended(name, raft.log, next.entries);
       if (raft.isLeader) {
         this.appended.entries += next.entries.length;
         for (const { data } of next.entries) this.appended.bytes += data.length + ENTRY_OVERHEAD_BYTES;
@@ -162,7 +162,7 @@ export class Oracle {
     leadership.changed = (state) => {
       if (state.role === Role.Leader) {
         this.#leads(name, member.memberId, member.raftTerm);
-        this.#logs.leads(name, raft);
+        this.#logs.leads(name, raft.term, raft.log);
       } else this.#logs.follows(name);
       changed(state);
     };

@@ -87,7 +87,7 @@ export class Backup {
     const log = env.log.with({ caller: 'store/server/backup/backup.ts' });
     // A few seconds of writes must fit under any budget, or the backup would have gaps.
     const tailBytes = Math.min(config.tuning.backupTailBytes, Math.max(4 << 20, (2 / 3) * poolsOf(config).caches));
-    const tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
+    const tail = new Tail(env.clock, raft.log, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
     const store = env.openObjects(config.backupUrl, {
       sse: config.backupS3Sse,
       sseKmsKeyId: config.backupS3SseKmsKeyId,

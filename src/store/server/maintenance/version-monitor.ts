@@ -58,7 +58,7 @@ export class VersionMonitor {
     if (!raft.isLeader || !proposer.open) return;
     if (this.#proposed.term === raft.term && this.#proposed.index > backend.appliedIndex) return;
     // Wait until the entries of earlier terms are applied, since they may hold a decision. Term 1 only adds the first members.
-    if (raft.term > 2 && raft.termAt(Math.min(backend.appliedIndex + 1, raft.lastIndex)) !== raft.term) return;
+    if (raft.term > 2 && raft.log.term(Math.min(backend.appliedIndex + 1, raft.lastIndex)) !== raft.term) return;
     const wanted = this.#wanted();
     if (wanted !== null && wanted !== clusterVersion.decided) {
       this.#proposeHere(InternalKind.CLUSTER_VERSION_SET, ClusterVersionSetRequest.encode({ ver: wanted }));

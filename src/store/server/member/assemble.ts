@@ -147,7 +147,7 @@ function makeReplication(base: Base) {
   const proposals = new Proposals(proposalBounds, env.clock);
   const memory = new MemoryBudget(config, log, {
     keysBytes: () => mvcc.indexBytes + base.lessor.bytes,
-    pendingWriteBytes: () => proposals.pendingBytes + raft.aheadBytes,
+    pendingWriteBytes: () => proposals.pendingBytes + raft.log.aheadBytes,
     resize: (pools, scale) => {
       proposalBounds.maxPendingBytes = Math.min(tuning.maxPendingBytes, pools.requests);
       mvcc.resize(storeSizesOf(config, pools), scale);

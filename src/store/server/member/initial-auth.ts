@@ -101,7 +101,7 @@ export class InitialAuth {
     const { raft, membership } = this.#parts;
     if (this.#wasEnabled() || membership.all().some(({ clientUrls }) => clientUrls.length > 0)) return true;
     for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {
-      const { type, data } = raft.entryAt(index);
+      const { type, data } = raft.log.at(index);
       if (type !== EntryType.NORMAL || data.length === 0) continue;
       if (!BEFORE_AUTH_ENABLE.includes(decodeInternalRequest(data).kind)) return true;
     }

@@ -198,7 +198,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   get withholdsVote(): boolean {
-    return this.inside.raft.withholdsVote;
+    return this.inside.raft.lostEntries.withholdsVote;
   }
 
   get awaitsDnsCaches(): boolean | undefined {

@@ -40,7 +40,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     isLeader: raft.isLeader,
     leaderChanges: indexer.leaderChanges,
     lastIndex: raft.lastIndex,
-    lastTerm: raft.termAt(raft.lastIndex),
+    lastTerm: raft.log.term(raft.lastIndex),
     committedIndex: raft.commitIndex,
     appliedIndex: raft.appliedIndex,
     proposalsPending: proposals.pendingCount,

@@ -64,9 +64,9 @@ export class DiskWatch {
 
   tick(): void {
     const { raft, backend, memory } = this.#parts;
-    const logWaits = raft.stableIndex === this.#stable && raft.stableIndex < raft.lastIndex;
+    const logWaits = raft.log.stable === this.#stable && raft.log.stable < raft.lastIndex;
     const storeWaits = raft.appliedIndex === this.#applied && backend.full;
-    this.#stable = raft.stableIndex;
+    this.#stable = raft.log.stable;
     this.#applied = raft.appliedIndex;
     // Count a wait only while other voters are ahead. If all disks are slow, no voter is ahead for long.
     const ahead = logWaits || storeWaits ? this.#votersAfter(logWaits ? this.#stable : this.#applied) : [];

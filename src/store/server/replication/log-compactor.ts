@@ -1,6 +1,5 @@
 import type { Env } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
-import type { Raft } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import type { Wal } from '../../storage/wal/index.js';
 import { parseConfState } from '../state/conf-changes.js';
@@ -14,7 +13,12 @@ export interface LogCompactorOptions {
 }
 
 /** The log as the compactor sees it, including the entries that are no longer in memory (trimmed-log.ts). */
-type Log = Pick<Raft, 'logBytes' | 'appliedIndex' | 'firstIndex' | 'compact'>;
+interface Log {
+  readonly logBytes: number;
+  readonly appliedIndex: number;
+  readonly firstIndex: number;
+  compact(index: number): void;
+}
 
 /** A log of more bytes than this is compacted early, and keeps fewer entries for lagging members. */
 const LOG_BYTES_MAX = 64 << 20;

@@ -42,8 +42,8 @@ export class Pacer {
     this.#raft = raft;
     this.#saveCommit = saveCommit;
     this.#release = new DelayedAction(env, HOLD_MS, () => {
-      if (!raft.hasUnsent) return;
-      raft.sendHeld();
+      if (!raft.lazyReplication.hasUnsent) return;
+      raft.lazyReplication.sendHeld();
       wake();
     });
   }
@@ -52,11 +52,11 @@ export class Pacer {
   roundStarted(now: number): void {
     this.#release.cancel();
     const raft = this.#raft;
-    raft.replicateLazily(this.#gap < this.#lazyGapMs);
+    raft.lazyReplication.setEnabled(this.#gap < this.#lazyGapMs);
     // If the last round is still in flight, a member of its quorum may have stalled.
     if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < FULL_ROUND_MS) return;
     this.#fullRoundAt = now;
-    raft.sendHeld();
+    raft.lazyReplication.sendHeld();
   }
 
   /** Called when entries are written to our log, together with the newest commit index. */
@@ -73,7 +73,7 @@ export class Pacer {
 
   /** Called when all messages of this turn are sent. Each tick has a turn, so the commit index needs no timer. */
   turnEnded(now: number): void {
-    if (this.#raft.hasUnsent) this.#release.schedule(now);
+    if (this.#raft.lazyReplication.hasUnsent) this.#release.schedule(now);
     if (now - this.#commitMovedAt < SAVE_MS) return;
     this.#commitMovedAt = Number.POSITIVE_INFINITY;
     this.#saveCommit();

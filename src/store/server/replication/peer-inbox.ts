@@ -46,7 +46,7 @@ export class PeerInbox implements PeerHandlers {
       else if (message.kind === MessageKind.App) ticker.appended();
       else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
       if (!this.#hasNoRoomFor(message)) this.#step(message);
-      if (raft.lostIndex > 0 && !raft.withholdsVote) return this.#stopForRepair();
+      if (raft.lostEntries.lostIndex > 0 && !raft.lostEntries.withholdsVote) return this.#stopForRepair();
     }
     if (!tellsNothingNew || raft.hasReady()) wake();
   }
@@ -64,7 +64,7 @@ export class PeerInbox implements PeerHandlers {
   #hasNoRoomFor({ kind, entries }: Message): boolean {
     const { raft, backlogBytes } = this.#parts;
     if (kind !== MessageKind.App || entries.length === 0) return false;
-    return raft.logBytes > backlogBytes() && raft.appliedStableIndex < raft.commitIndex;
+    return raft.log.bytes > backlogBytes() && raft.log.appliedStable < raft.commitIndex;
   }
 
   #step(message: Message): void {
@@ -84,7 +84,8 @@ export class PeerInbox implements PeerHandlers {
    */
   #stopForRepair(): void {
     const { raft, env, config } = this.#parts;
-    const { lostIndex, lastIndex } = raft;
+    const { lastIndex } = raft;
+    const { lostIndex } = raft.lostEntries;
     const fault = lostIndex > lastIndex ? `ends at entry ${lastIndex}` : "differs from the leader's";
     const reason = `the log ${fault}, and this member had acknowledged entry ${lostIndex}`;
     noteDamage(env.disk, config.dataDir, 'log', reason);
@@ -93,7 +94,7 @@ export class PeerInbox implements PeerHandlers {
 
   onForward(from: bigint, forwarded: Buffer[], term: number): void {
     const { raft, env, proposals, wake } = this.#parts;
-    raft.waits(from);
+    raft.lazyReplication.clientWaitsAt(from);
     const until = env.clock.now() + this.#requestTimeoutMs;
     for (const data of forwarded) proposals.addForeign(data, until, term);
     wake();
@@ -114,7 +115,7 @@ export class PeerInbox implements PeerHandlers {
   onPeerDown(id: bigint, evidence: boolean): void {
     const { raft, ticker, wake } = this.#parts;
     if (id === raft.leader) ticker.hurry();
-    if (evidence) raft.peerDown(id);
+    if (evidence) raft.quickFailover.peerDown(id);
     raft.reportUnreachable(id);
     wake();
   }

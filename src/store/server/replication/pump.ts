@@ -134,7 +134,7 @@ export class Pump {
   #run(): void {
     if (this.#installing) return;
     const now = this.#env.clock.now();
-    this.#raft.setHasLocalClients(this.#parts.hasLocalClients(now));
+    this.#raft.lazyReplication.setHasLocalClients(this.#parts.hasLocalClients(now));
     this.#submit(now);
     this.#indexer.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());
@@ -325,7 +325,7 @@ export class Pump {
   #apply(): void {
     if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
     // While the log hangs, reads see only synced entries as applied. Health probes are reads, and must fail once a write is stuck.
-    const readable = this.#parts.disk.logHangs ? this.#raft.appliedStableIndex : this.#raft.appliedIndex;
+    const readable = this.#parts.disk.logHangs ? this.#raft.log.appliedStable : this.#raft.appliedIndex;
     this.#indexer.applied(readable, this.#parts.backend.appliedIndex);
   }
 

@@ -54,7 +54,7 @@ export class Stalls {
         'applied-index': raft.appliedIndex,
         'commit-index': raft.commitIndex,
         term: raft.term,
-        'last-term': raft.termAt(raft.lastIndex),
+        'last-term': raft.log.term(raft.lastIndex),
         'last-index': raft.lastIndex,
       });
     }
@@ -79,7 +79,7 @@ export class Stalls {
       return 'the leader, which must list this member and reach its peer URLs';
     }
     if (!raft.isLeader && hub.activeSince(raft.leader) < 0) return 'a connection to the leader';
-    if (raft.leaderLacksCommitted) {
+    if (raft.lostEntries.leaderLacksCommitted) {
       return 'a leader that has the committed entries of this member; keep its data directory, and see "A leader lacks entries of a follower" in the runbook';
     }
     if (raft.lastIndex === 0) return "the leader's log or snapshot";

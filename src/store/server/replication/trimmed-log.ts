@@ -48,11 +48,11 @@ export class TrimmedLog implements OlderLog {
   }
 
   get #hasTrimmed(): boolean {
-    return this.#end === this.#parts.raft.firstIndex - 1;
+    return this.#end === this.#parts.raft.log.firstIndex - 1;
   }
 
   get firstIndex(): number {
-    return this.#hasTrimmed ? this.#base + 1 : this.#parts.raft.firstIndex;
+    return this.#hasTrimmed ? this.#base + 1 : this.#parts.raft.log.firstIndex;
   }
 
   get appliedIndex(): number {
@@ -61,7 +61,7 @@ export class TrimmedLog implements OlderLog {
 
   /** Estimated bytes of the whole log, in memory or not. */
   get logBytes(): number {
-    return this.#parts.raft.logBytes + (this.#hasTrimmed ? this.#bytes : 0);
+    return this.#parts.raft.log.bytes + (this.#hasTrimmed ? this.#bytes : 0);
   }
 
   /** Discards the entries up to `index`. */
@@ -112,14 +112,14 @@ export class TrimmedLog implements OlderLog {
     }
     const { pools, scale } = this.#memory;
     const wanted = Math.min(REPLICATED_BYTES_MAX, pools.buffer) * scale;
-    this.#left = Math.min(this.#left, raft.logBytes);
+    this.#left = Math.min(this.#left, raft.log.bytes);
     // The log is trimmed in steps, since each step copies raft's list of entries.
-    if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
-    const forced = raft.compactableTo((pools.caches / 2) * scale);
+    if (raft.log.bytes <= Math.max(wanted, this.#left + wanted / 4)) return;
+    const forced = raft.log.compactableTo((pools.caches / 2) * scale);
     const unneeded = Math.max(this.#replicated(), this.#age.old);
-    this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), unneeded)));
+    this.#trim(Math.max(forced, Math.min(raft.log.compactableTo((3 * wanted) / 4), unneeded)));
     // If entries stayed only because they are not applied and synced yet, try again next turn, even if no new entries arrive.
-    this.#left = forced === raft.appliedStableIndex && forced < raft.commitIndex ? 0 : raft.logBytes;
+    this.#left = forced === raft.log.appliedStable && forced < raft.commitIndex ? 0 : raft.log.bytes;
   }
 
   /** Last index that every connected follower has; Infinity unless this member leads. */
@@ -131,18 +131,18 @@ export class TrimmedLog implements OlderLog {
 
   #trim(to: number): void {
     const { raft } = this.#parts;
-    if (to < raft.firstIndex) return;
+    if (to < raft.log.firstIndex) return;
     if (!this.#hasTrimmed) {
-      this.#base = raft.firstIndex - 1;
+      this.#base = raft.log.firstIndex - 1;
       this.#bytes = 0;
-      this.#terms = [{ index: this.#base, term: raft.termAt(this.#base) }];
+      this.#terms = [{ index: this.#base, term: raft.log.term(this.#base) }];
     }
-    for (let index = raft.firstIndex; this.#terms.at(-1)?.term !== raft.termAt(to); index++) {
-      if (raft.termAt(index) !== this.#terms.at(-1)?.term) this.#terms.push({ index, term: raft.termAt(index) });
+    for (let index = raft.log.firstIndex; this.#terms.at(-1)?.term !== raft.log.term(to); index++) {
+      if (raft.log.term(index) !== this.#terms.at(-1)?.term) this.#terms.push({ index, term: raft.log.term(index) });
     }
-    const before = raft.logBytes;
+    const before = raft.log.bytes;
     raft.compact(to);
-    this.#bytes += before - raft.logBytes;
+    this.#bytes += before - raft.log.bytes;
     this.#end = to;
   }
 }

@@ -37,16 +37,16 @@ export class WithheldVote {
 
   tick(now: number): void {
     if (!this.#isUncertain) return;
-    if (this.#published === null || this.#raft.stableIndex < this.#published.index) return this.#explain(now);
+    if (this.#published === null || this.#raft.log.stable < this.#published.index) return this.#explain(now);
     this.#isUncertain = false;
-    this.#raft.voteAgain();
+    this.#raft.lostEntries.voteAgain();
     this.#wal.settle();
     this.#log.info('caught up by a leader, votes again', { 'applied-index': this.#raft.appliedIndex });
     this.#published.cb();
   }
 
   #explain(now: number): void {
-    if (!this.#raft.withholdsVote) return;
+    if (!this.#raft.lostEntries.withholdsVote) return;
     if (this.#since < 0) {
       this.#since = now;
       this.#loggedAt = now;
@@ -63,7 +63,7 @@ export class WithheldVote {
     if (this.#raft.leader === 0n) {
       return 'lost a part of the log and found no leader to catch up from; this member may not vote, or writes could be lost: start the members with intact data';
     }
-    if (this.#raft.lostIndex === 0 || !this.#hub.isEtcd(this.#raft.leader)) return null;
+    if (this.#raft.lostEntries.lostIndex === 0 || !this.#hub.isEtcd(this.#raft.leader)) return null;
     return 'lost a part of the log, and the leader still counts on those entries, which etcd\'s protocol cannot correct; run "keelctl move-leader" to let another member catch this one up';
   }
 }

@@ -14,7 +14,7 @@ import type { Reconfiguration } from './reconfiguration.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
-  readonly raft: { readonly isLeader: boolean; readonly withholdsVote: boolean };
+  readonly raft: { readonly isLeader: boolean; readonly lostEntries: { readonly withholdsVote: boolean } };
   readonly isQuarantined: () => boolean;
   readonly backend: Backend;
   readonly clusterVersion: ClusterVersion;
@@ -134,7 +134,7 @@ export class PeerQuestions {
       clusterVersion: clusterVersion.decided,
       isDowngrading: isDowngrading(backend) && !this.#awaitsOlderMember(),
       isLeader: raft.isLeader,
-      needsRepair: raft.withholdsVote || this.#parts.isQuarantined(),
+      needsRepair: raft.lostEntries.withholdsVote || this.#parts.isQuarantined(),
       appliedIndex: this.#parts.backend.appliedIndex,
       unlistedUrls: inspector.unlisted.urls,
       ...inspector.report(),

@@ -140,10 +140,10 @@ export class Proposer {
   #findCommitted(): void {
     const { raft, proposals, ids } = this.#parts;
     if (proposals.pendingCount === 0) return;
-    const first = Math.max(raft.appliedIndex + 1, raft.firstIndex, this.#searchedIndex + 1);
+    const first = Math.max(raft.appliedIndex + 1, raft.log.firstIndex, this.#searchedIndex + 1);
     for (const [index, at] of proposals.commitTimes.from(first)) {
       this.#searchedIndex = index;
-      const entry = raft.entryAt(index);
+      const entry = raft.log.at(index);
       if (entry.type !== EntryType.NORMAL) continue;
       const { id } = decodeInternalRequest(entry.data);
       if (ids.isOwn(id)) proposals.committed(ids.low48(id), at);

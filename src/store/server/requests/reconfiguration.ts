@@ -228,7 +228,7 @@ export class Reconfiguration implements ClusterHealth {
   /** Leader: appends a change to the log. @returns null if appended; NOT_TAKEN to try again later */
   #append(change: ConfChange, rule: StrictRule): { readonly code: string; readonly message: string } | null {
     const { raft } = this.#parts;
-    if (raft.confChangeRefusal() !== null) return NOT_TAKEN;
+    if (raft.confChangeRejection() !== null) return NOT_TAKEN;
     // Ignore the age of the connections: the member that the client asked has checked it, and a newly started leader has no old ones.
     const refused = this.#refusal(rule, change.nodeId, 0);
     if (refused !== null) return refused;

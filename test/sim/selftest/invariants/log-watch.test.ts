@@ -10,10 +10,8 @@ import { Oracle } from '../../../../src/sim/selftest/invariants/oracle.js';
 class Log implements LogView {
   readonly entries: LoggedEntry[];
   readonly firstIndex = 1;
-  term: number;
 
-  constructor(text: string, term = 1) {
-    this.term = term;
+  constructor(text: string) {
     this.entries = text
       .split(' ')
       .filter((part) => part !== '')
@@ -29,7 +27,7 @@ class Log implements LogView {
     return this.entries.length;
   }
 
-  termAt(index: number): number {
+  term(index: number): number {
     return index === 0 ? 0 : (this.entries[index - 1]?.term ?? -1);
   }
 }
@@ -79,22 +77,22 @@ describe('the check of leader completeness (I3)', () => {
     const { watch, found } = watched();
     watch.committed(1, 1, 1);
     watch.committed(2, 1, 1);
-    watch.leads('m2', new Log('1a 1b 1c', 2));
+    watch.leads('m2', 2, new Log('1a 1b 1c'));
     expect(found).toEqual([]);
-    watch.leads('m3', new Log('1a', 3));
+    watch.leads('m3', 3, new Log('1a'));
     expect(found).toEqual(['I3 leader completeness']);
   });
 
   test('finds a later leader with another entry in its place', () => {
     const { watch, found } = watched();
     watch.committed(1, 1, 2);
-    watch.leads('m2', new Log('2x', 3));
+    watch.leads('m2', 3, new Log('2x'));
     expect(found).toEqual(['I3 leader completeness']);
   });
 
   test('finds an entry that an old leader commits though a new one lacks it', () => {
     const { watch, found } = watched();
-    watch.leads('m2', new Log('1a', 3));
+    watch.leads('m2', 3, new Log('1a'));
     watch.committed(1, 1, 1);
     expect(found).toEqual([]);
     watch.committed(2, 1, 1);
@@ -104,8 +102,8 @@ describe('the check of leader completeness (I3)', () => {
   test('ignores entries that are committed in the own term of a leader or later', () => {
     const { watch, found } = watched();
     watch.committed(5, 4, 4);
-    watch.leads('m2', new Log('1a', 4));
-    watch.leads('m3', new Log('1a', 2));
+    watch.leads('m2', 4, new Log('1a'));
+    watch.leads('m3', 2, new Log('1a'));
     expect(found).toEqual([]);
   });
 });

@@ -270,16 +270,16 @@ export class Chaos {
         break;
       case 'release': {
         const raft = this.cluster.leader()?.up;
-        if (step.b % 2 === 0) raft?.sendHeld();
-        else raft?.waits(member.id);
+        if (step.b % 2 === 0) raft?.lazyReplication.sendHeld();
+        else raft?.lazyReplication.clientWaitsAt(member.id);
         break;
       }
       case 'lazy':
-        member.raft?.setHasLocalClients(step.b % 4 === 0);
-        this.cluster.leader()?.up.replicateLazily(step.b % 5 !== 0);
+        member.raft?.lazyReplication.setHasLocalClients(step.b % 4 === 0);
+        this.cluster.leader()?.up.lazyReplication.setEnabled(step.b % 5 !== 0);
         break;
       case 'peerDown':
-        member.raft?.peerDown(BigInt((step.b % all.length) + 1));
+        member.raft?.quickFailover.peerDown(BigInt((step.b % all.length) + 1));
         break;
       case 'unreachable':
         member.raft?.reportUnreachable(BigInt((step.b % all.length) + 1));
@@ -324,7 +324,7 @@ export class Chaos {
         for (const m of all) this.#manual(m);
         break;
       case 'campaign':
-        for (const m of all) m.raft?.peerDown(m.raft.leader);
+        for (const m of all) m.raft?.quickFailover.peerDown(m.raft.leader);
         member.raft?.campaign();
         break;
     }
@@ -348,7 +348,7 @@ export class Chaos {
     cluster.heal();
     if (leader !== null) this.#cutOff(leader, variant % 5);
     rival.raft?.campaign();
-    for (const m of cluster.members.values()) m.raft?.peerDown(m.raft.leader);
+    for (const m of cluster.members.values()) m.raft?.quickFailover.peerDown(m.raft.leader);
     this.#exchange(variant % 13);
   }
 
@@ -477,11 +477,12 @@ export class Chaos {
       const { voters, learners } = this.conf();
       const late = [...voters, ...learners].filter((id) => {
         const { machine, raft } = cluster.get(id);
-        return machine.applied < target || raft?.withholdsVote;
+        return machine.applied < target || raft?.lostEntries.withholdsVote;
       });
       if (late.length === 0) break;
       // The server of a member that withholds its vote proposes an entry, and repeats that.
-      if (late.some((id) => cluster.get(id).raft?.withholdsVote)) leader.up.propose([Buffer.from('published')]);
+      if (late.some((id) => cluster.get(id).raft?.lostEntries.withholdsVote))
+        leader.up.propose([Buffer.from('published')]);
     }
     if (ticks === 200)
       throw new Error(`I15 liveness: the members do not agree 200 ticks after the last fault:${this.describe()}`);

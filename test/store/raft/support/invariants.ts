@@ -55,9 +55,9 @@ export class Invariants {
   /** A leader commits by counting only an entry of its own term (Raft paper, figure 8), which a majority has on disk. */
   #checkQuorum(leader: Member, { commitIndex: index, term, confState: { voters } }: Raft): void {
     const what = `I3 leader completeness: member ${leader.id} leads term ${term} and commits entry ${index}`;
-    if (leader.up.termAt(index) !== term) {
+    if (leader.up.log.term(index) !== term) {
       throw new Error(
-        `${what} of term ${leader.up.termAt(index)} by counting replicas, although a later leader may still replace an entry of an earlier term`,
+        `${what} of term ${leader.up.log.term(index)} by counting replicas, although a later leader may still replace an entry of an earlier term`,
       );
     }
     const holders = [...this.#messages.keys()].filter((member) => {
@@ -89,9 +89,9 @@ export class Invariants {
 
   /** I3: what was committed in earlier terms is in the log of every later leader. */
   #checkComplete(member: Member, raft: Raft): void {
-    for (let i = raft.firstIndex; i <= this.committed.length; i++) {
+    for (let i = raft.log.firstIndex; i <= this.committed.length; i++) {
       const c = this.committed[i - 1]!;
-      if (c.inTerm < raft.term && raft.termAt(i) !== c.term) {
+      if (c.inTerm < raft.term && raft.log.term(i) !== c.term) {
         throw new Error(
           `I3 leader completeness: member ${member.id} leads term ${raft.term} without the committed entry ${i} of term ${c.term}`,
         );
@@ -100,7 +100,7 @@ export class Invariants {
   }
 
   #checkEntry(raft: Raft, e: Entry): void {
-    const prev = raft.termAt(e.index - 1);
+    const prev = raft.log.term(e.index - 1);
     if (prev < 0) return;
     const text = `${describe(e)} after an entry of term ${prev}`;
     const key = `${e.index}/${e.term}`;
@@ -117,7 +117,7 @@ export class Invariants {
     for (const e of rd.entries) {
       if (e.type === EntryType.NORMAL || e.term !== raft.term) continue;
       for (let i = raft.commitIndex + 1; i < e.index; i++) {
-        const text = this.#entries.get(`${i}/${raft.termAt(i)}`) ?? '';
+        const text = this.#entries.get(`${i}/${raft.log.term(i)}`) ?? '';
         if (/:(add|remove|learner|update)=/.test(text)) {
           throw new Error(
             `I14 configurations: member ${member.id} appends the change ${describe(e)} before the change at ${i} is committed`,
@@ -129,18 +129,18 @@ export class Invariants {
 
   #checkCommit(member: Member, raft: Raft, rd: Ready): void {
     if (raft.isLeader && raft.commitIndex > this.committed.length) this.#checkQuorum(member, raft);
-    for (let i = Math.max(raft.firstIndex, this.committed.length + 1); i <= raft.commitIndex; i++) {
-      this.committed.push({ term: raft.termAt(i), text: '', inTerm: raft.term });
+    for (let i = Math.max(raft.log.firstIndex, this.committed.length + 1); i <= raft.commitIndex; i++) {
+      this.committed.push({ term: raft.log.term(i), text: '', inTerm: raft.term });
       if (this.committed.length !== i)
         throw new Error(
           `I3 leader completeness: member ${member.id} commits entry ${i}, but the committed entries end at ${this.committed.length - 1}`,
         );
     }
-    for (let i = Math.max(raft.firstIndex, (this.#checked.get(raft) ?? 0) + 1); i <= raft.commitIndex; i++) {
+    for (let i = Math.max(raft.log.firstIndex, (this.#checked.get(raft) ?? 0) + 1); i <= raft.commitIndex; i++) {
       const known = this.committed[i - 1]?.term;
-      if (known !== raft.termAt(i))
+      if (known !== raft.log.term(i))
         throw new Error(
-          `I4 same command: member ${member.id} commits entry ${i} of term ${raft.termAt(i)}, where one of term ${known} was committed`,
+          `I4 same command: member ${member.id} commits entry ${i} of term ${raft.log.term(i)}, where one of term ${known} was committed`,
         );
     }
     this.#checked.set(raft, raft.commitIndex);

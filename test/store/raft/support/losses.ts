@@ -83,7 +83,7 @@ export class Losses {
 
   /** Stops a member whose leader has shown it a loss, as its server does. */
   onReceived(member: Member): void {
-    const { lostIndex, withholdsVote } = member.up;
+    const { lostIndex, withholdsVote } = member.up.lostEntries;
     if (lostIndex === 0 || withholdsVote) return;
     if (!this.affects(member)) {
       throw new Error(
@@ -115,7 +115,7 @@ export class Losses {
     const leader = this.#cluster().leader();
     if (!this.isEtcdProtocol || leader === null || leader.up.term > this.#lossTerm) return;
     const members = [...this.#cluster().members.values()];
-    if (!members.some(({ raft }) => raft?.withholdsVote && raft.lostIndex > 0)) return;
+    if (!members.some(({ raft }) => raft?.lostEntries.withholdsVote && raft.lostEntries.lostIndex > 0)) return;
     leader.up.transferLeadership(members.find((member) => member !== leader && !this.affects(member))!.id);
   }
 

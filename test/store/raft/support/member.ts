@@ -139,7 +139,7 @@ export class Member {
   #snapshotMeta(): SnapshotMeta | null {
     const { machine, raft } = this;
     if (!this.hasSnapshots || machine.applied === 0 || raft === null) return null;
-    return { index: machine.applied, term: raft.termAt(machine.applied), confState: machine.confState };
+    return { index: machine.applied, term: raft.log.term(machine.applied), confState: machine.confState };
   }
 
   /**
@@ -162,8 +162,8 @@ export class Member {
     for (;;) {
       const raft = this.raft;
       if (raft === null) return;
-      if (raft.withholdsVote && raft.stableIndex >= this.#publishedIndex) raft.voteAgain();
-      if (!raft.withholdsVote) this.disk.lost = false;
+      if (raft.lostEntries.withholdsVote && raft.log.stable >= this.#publishedIndex) raft.lostEntries.voteAgain();
+      if (!raft.lostEntries.withholdsVote) this.disk.lost = false;
       if (raft.hasReady()) {
         const rd = raft.ready();
         for (const e of rd.entries) if (!entryNumbers.has(e)) entryNumbers.set(e, ++entryCount);
@@ -251,7 +251,7 @@ export class Member {
   compact(index: number): void {
     this.flush();
     const { disk } = this;
-    const term = this.up.termAt(index);
+    const term = this.up.log.term(index);
     this.up.compact(index);
     // A snapshot that is being installed may have overtaken the disk.
     if (index <= disk.offset || term < 0) return;

@@ -97,7 +97,7 @@ export class Solo {
 
   /** Terms of the log's entries, from 1. */
   get terms(): number[] {
-    return Array.from({ length: this.raft.lastIndex }, (_, i) => this.raft.termAt(i + 1));
+    return Array.from({ length: this.raft.lastIndex }, (_, i) => this.raft.log.term(i + 1));
   }
 }
 

@@ -105,22 +105,22 @@ export const VERBS: Record<string, Verb> = {
   },
 
   release(s, c) {
-    s.cluster.get(c.id()).up.sendHeld();
+    s.cluster.get(c.id()).up.lazyReplication.sendHeld();
     s.pump();
   },
 
   lazy(s, c) {
-    s.cluster.get(c.id()).up.replicateLazily(c.words[1] === 'on');
+    s.cluster.get(c.id()).up.lazyReplication.setEnabled(c.words[1] === 'on');
     s.pump();
   },
 
   clients(s, c) {
-    s.cluster.get(c.id()).up.setHasLocalClients(c.words[1] === 'yes');
+    s.cluster.get(c.id()).up.lazyReplication.setHasLocalClients(c.words[1] === 'yes');
     s.pump();
   },
 
   waits(s, c) {
-    s.cluster.get(c.id()).up.waits(BigInt(c.number('of', 0)));
+    s.cluster.get(c.id()).up.lazyReplication.clientWaitsAt(BigInt(c.number('of', 0)));
     s.pump();
   },
 
@@ -131,7 +131,7 @@ export const VERBS: Record<string, Verb> = {
   },
 
   peerdown(s, c) {
-    s.cluster.get(c.id()).up.peerDown(BigInt(c.number('of', 0)));
+    s.cluster.get(c.id()).up.quickFailover.peerDown(BigInt(c.number('of', 0)));
     s.pump();
   },
 

@@ -20,12 +20,18 @@ export class Member extends Machine {
     leader: 1n,
     isLeader: true,
     term: 1,
-    firstIndex: 1,
-    lastIndex: 10,
+    get lastIndex(): number {
+      return this.log.lastIndex;
+    },
     confState: { voters: [1n, 2n, 3n], learners: [] as bigint[] },
-    entryAt: (index: number): Entry => {
-      if (index < this.raft.firstIndex || index > this.raft.lastIndex) throw new Error(`the log has no entry ${index}`);
-      return this.#entries.get(index) ?? put(index);
+    log: {
+      firstIndex: 1,
+      lastIndex: 10,
+      at: (index: number): Entry => {
+        const { firstIndex, lastIndex } = this.raft.log;
+        if (index < firstIndex || index > lastIndex) throw new Error(`the log has no entry ${index}`);
+        return this.#entries.get(index) ?? put(index);
+      },
     },
   };
   readonly mvcc = { currentRev: 110 };
@@ -92,7 +98,7 @@ export class Member extends Machine {
 
   /** Goes past entries without applying them, as after a snapshot from the leader. */
   skip(count: number): void {
-    this.raft.lastIndex = this.backend.appliedIndex += count;
+    this.raft.log.lastIndex = this.backend.appliedIndex += count;
     this.backend.appliedTerm = this.raft.term;
     this.mvcc.currentRev += count;
   }

@@ -129,7 +129,7 @@ describe('a cluster that is founded with a password for root', () => {
         const states = new Set<string>();
         const stateOf = ({ member, disk, name }: SimNode) => {
           const raft = member?.inside.raft;
-          return [disk.list(`/${name}/member`), raft?.role, raft?.lastIndex, raft?.stableIndex, raft?.appliedIndex];
+          return [disk.list(`/${name}/member`), raft?.role, raft?.lastIndex, raft?.log.stable, raft?.appliedIndex];
         };
         cluster.startAll();
         cluster.run(60_000, () => {

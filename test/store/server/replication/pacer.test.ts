@@ -9,13 +9,15 @@ function setUp() {
   const raft = {
     lastIndex: 10,
     commitIndex: 10,
-    hasUnsent: false,
     isLazy: false,
-    replicateLazily(isLazy: boolean) {
-      raft.isLazy = isLazy;
-    },
     fullRounds: 0,
-    sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('release')),
+    lazyReplication: {
+      hasUnsent: false,
+      setEnabled(isLazy: boolean) {
+        raft.isLazy = isLazy;
+      },
+      sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('release')),
+    },
   };
   const time = new VirtualTime({ startMs: 1000 });
   const pacer = new Pacer(
@@ -50,7 +52,7 @@ describe('what was held back from lazily replicated members', () => {
     const { pacer, raft, calls, now, pass } = setUp();
     pass(20, 1);
     calls.length = 0;
-    raft.hasUnsent = true;
+    raft.lazyReplication.hasUnsent = true;
     pacer.turnEnded(now());
     pass(4);
     expect(calls).toEqual([]);
@@ -61,14 +63,14 @@ describe('what was held back from lazily replicated members', () => {
   it('is never sent alone while rounds follow each other, and needs one timer in 5 ms', () => {
     const { pacer, raft, calls, now, timers, pass } = setUp();
     pass(20, 1);
-    raft.hasUnsent = true;
+    raft.lazyReplication.hasUnsent = true;
     for (let i = 0; i < 100; i++) {
       pass(1, 1);
       pacer.turnEnded(now());
       expect(timers()).toBeLessThanOrEqual(1);
     }
     expect(calls).not.toContain('release');
-    raft.hasUnsent = false;
+    raft.lazyReplication.hasUnsent = false;
     pass(20);
     expect(timers()).toBe(0);
     expect(calls).not.toContain('release');

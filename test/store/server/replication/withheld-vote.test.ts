@@ -22,13 +22,13 @@ test.each([1, 2, 3])(
     harness.start();
     harness.load(6000);
     const node = harness.follower();
-    const acknowledged = node.member?.inside.raft.stableIndex as number;
+    const acknowledged = node.member?.inside.raft.log.stable as number;
     loseEverything(node);
     node.start();
     const raft = () => node.member?.inside.raft;
-    cluster.run(60_000, () => node.ready || raft()?.withholdsVote === false);
-    expect(raft()?.withholdsVote).toBe(false);
-    expect(raft()?.stableIndex).toBeGreaterThan(acknowledged);
+    cluster.run(60_000, () => node.ready || raft()?.lostEntries.withholdsVote === false);
+    expect(raft()?.lostEntries.withholdsVote).toBe(false);
+    expect(raft()?.log.stable).toBeGreaterThan(acknowledged);
   },
 );
 

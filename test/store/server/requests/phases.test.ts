@@ -13,7 +13,7 @@ function queuedWrite() {
   const entryAt = (index: number) => ({ type: EntryType.NORMAL, data: log[index - 1] });
   const parts = {
     proposals,
-    raft: { firstIndex: 1, commitIndex: 0, appliedIndex: 0, entryAt },
+    raft: { commitIndex: 0, appliedIndex: 0, log: { firstIndex: 1, at: entryAt } },
     ids: { next: () => 7, full: BigInt, low48: Number, isOwn: (id: bigint) => id === 7n },
     clock: { now: () => 10 },
     gate: { enabled: false },

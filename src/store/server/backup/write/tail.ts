@@ -1,6 +1,6 @@
 import { RingBuffer } from '../../../../base/util/collections/ring-buffer.js';
 import type { Clock } from '../../../../base/util/interfaces/env.js';
-import type { Entry, Raft } from '../../../raft/index.js';
+import type { Entry, LogReader } from '../../../raft/index.js';
 import { linkOf } from '../layout/layout.js';
 import { bodyBytes, readBody, writeBody } from '../layout/log-file.js';
 import type { Page } from './pages.js';
@@ -30,7 +30,7 @@ export interface TailBatch extends Moment {
 /** Memory that a batch needs in addition to its record. */
 const BATCH_OVERHEAD_BYTES = 280;
 
-type Log = Pick<Raft, 'firstIndex' | 'lastIndex' | 'entryAt'>;
+type Log = Pick<LogReader, 'firstIndex' | 'lastIndex' | 'at'>;
 
 /**
  * Copies of the applied entries that are not known to be in the backup, in bounded memory. Every member keeps them, since any member may
@@ -58,8 +58,8 @@ export class Tail {
     this.#log = log;
     this.#bytesMax = bytesMax;
     for (let i = index, bytes = 0; i >= log.firstIndex && bytes < bytesMax; i--) {
-      this.#earlier.push(log.entryAt(i));
-      bytes += log.entryAt(i).dataBytes + BATCH_OVERHEAD_BYTES;
+      this.#earlier.push(log.at(i));
+      bytes += log.at(i).dataBytes + BATCH_OVERHEAD_BYTES;
     }
     this.#earlier.reverse();
     const entry = this.#earlier.at(-1);
@@ -125,7 +125,7 @@ export class Tail {
   linkAt(index: number): number {
     if (index === this.last.index) return this.last.link;
     const log = this.#log;
-    if (index >= log.firstIndex && index <= log.lastIndex) return linkOf(log.entryAt(index));
+    if (index >= log.firstIndex && index <= log.lastIndex) return linkOf(log.at(index));
     const entry = this.#earlier[index - (this.#earlier[0]?.index ?? 0)] ?? this.#keptAt(index);
     return entry === undefined ? 0 : linkOf(entry);
   }

@@ -41,6 +41,6 @@ export function* measureLinks(parts: LinkSurveyParts, watch: LinkWatch, forMs: n
     const roundTrip = yield* result;
     if (roundTrip !== null) links.push({ id: String(id), ...roundTrip, baselineMs: watch.baselineMs(id) });
   }
-  const voteMs = parts.raft.withholdsVote ? Number.POSITIVE_INFINITY : parts.syncs.expectedMs;
+  const voteMs = parts.raft.lostEntries.withholdsVote ? Number.POSITIVE_INFINITY : parts.syncs.expectedMs;
   return { mayLead: parts.mayLead(), sendsBulk: watch.carriesBulk, voteMs, links };
 }

@@ -60,9 +60,9 @@ export class KeptLog implements OlderLog {
   /** Keeps the entries after `index`, which raft still has, for a member. */
   hold(id: bigint, index: number): void {
     const { raft, wal } = this.#parts;
-    const terms = [{ index, term: raft.termAt(index) }];
+    const terms = [{ index, term: raft.log.term(index) }];
     for (let i = index + 1; i <= raft.lastIndex && terms.at(-1)?.term !== raft.term; i++) {
-      if (raft.termAt(i) !== terms.at(-1)?.term) terms.push({ index: i, term: raft.termAt(i) });
+      if (raft.log.term(i) !== terms.at(-1)?.term) terms.push({ index: i, term: raft.log.term(i) });
     }
     const target = Number.POSITIVE_INFINITY;
     this.#holds.set(id, { term: raft.term, terms, cursor: wal.cursor(), index, target, awayChecks: 0, hasRead: false });
@@ -122,7 +122,7 @@ export class KeptLog implements OlderLog {
       }
       hold.index = Math.max(hold.index, match);
       hold.target = raft.commitIndex;
-      if (hold.index + 1 >= raft.firstIndex) continue;
+      if (hold.index + 1 >= raft.log.firstIndex) continue;
       if (wal.bytesAfter(hold.index) > this.#bytesMax) {
         this.#giveUp(
           id,

@@ -64,7 +64,7 @@ describe('a snapshot file', () => {
 describe('the pin for a snapshot', () => {
   function setUp() {
     const member = new Member();
-    const tail = new Tail(member.env.clock, member.raft, { index: 10, revision: 110 }, 1 << 20);
+    const tail = new Tail(member.env.clock, member.raft.log, { index: 10, revision: 110 }, 1 << 20);
     member.onApplied = (entries) => tail.add(entries, member.mvcc.currentRev, 0);
     return { member, task: pinStore(member.backend as never, tail) };
   }

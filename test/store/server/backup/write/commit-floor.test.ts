@@ -43,7 +43,7 @@ describe('on the leader, the lower bound', () => {
     tick();
     member.pass(100);
     tick();
-    member.raft.lastIndex++;
+    member.raft.log.lastIndex++;
     member.pass(100);
     tick();
     expect(floorOf()).toBe(100);
@@ -53,7 +53,7 @@ describe('on the leader, the lower bound', () => {
 
   test('of its own entries is no earlier than its last tick as a follower', () => {
     const { member, tick, floorOf } = setUp(0n);
-    member.raft.lastIndex++;
+    member.raft.log.lastIndex++;
     member.pass(100);
     tick();
     member.setLeader(1n);

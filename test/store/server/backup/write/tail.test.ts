@@ -10,8 +10,8 @@ const batchBytes = () => bodyBytes([put(11)]) + 280;
 
 function setUp(bytesMax = 1 << 20, firstIndex = 1) {
   const member = new Member();
-  member.raft.firstIndex = firstIndex;
-  const tail = new Tail(member.env.clock, member.raft, { index: 10, revision: 110 }, bytesMax);
+  member.raft.log.firstIndex = firstIndex;
+  const tail = new Tail(member.env.clock, member.raft.log, { index: 10, revision: 110 }, bytesMax);
   member.onApplied = (entries) => tail.add(entries, member.mvcc.currentRev, 7);
   /** Returns the indexes in each batch that would go into the next file. */
   const taken = (bytes = Infinity) =>
@@ -88,7 +88,7 @@ describe('the entries that an earlier process has applied', () => {
   test('come first if the backup lacks them, even if raft has dropped them since', () => {
     const { member, tail, taken } = setUp();
     member.apply();
-    member.raft.firstIndex = 12;
+    member.raft.log.firstIndex = 12;
     tail.keepAfter(7);
     tail.keepAfter(7);
     expect(taken()).toEqual([[8, 9, 10], [11]]);
@@ -122,14 +122,14 @@ describe('the link of an entry', () => {
   test("is known while raft's log has the entry", () => {
     const { member, tail } = setUp(1 << 20, 8);
     tail.keepAfter(10);
-    member.raft.lastIndex = 12;
+    member.raft.log.lastIndex = 12;
     expect([known(tail), right(tail)]).toEqual([span(8, 12), span(8, 12)]);
   });
 
   test('is known while the tail has the entry, and always for the newest one', () => {
     const { member, tail, applyEach } = setUp(1 << 20, 8);
     applyEach(2, 2, 1);
-    member.raft.firstIndex = 16;
+    member.raft.log.firstIndex = 16;
     expect([known(tail), right(tail)]).toEqual([span(8, 15), span(8, 15)]);
     tail.keepAfter(12);
     expect([known(tail), right(tail)]).toEqual([span(13, 15), span(13, 15)]);
