@@ -1,5 +1,5 @@
-/** The guided reading names functions and tests, which a rename would leave behind. */
-import { existsSync, readFileSync } from 'node:fs';
+/** The guided reading names functions, which a rename would leave behind. links.test.ts checks its links. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/programs/binaries.js';
@@ -8,20 +8,13 @@ const read = (path: string): string => readFileSync(join(REPO_ROOT, path), 'utf8
 const page = read('docs/internals/reading-the-core.md');
 
 test('each function and class that the guided reading names is declared in the file that it names', () => {
-  const named = [...page.matchAll(/`(#?\w+)` in `([\w/-]+\.ts)`/g)];
+  const named = [...page.matchAll(/`(#?\w+)` in \[[\w-]+\.ts\]\(\.\.\/\.\.\/(.+?)\)/g)];
   expect(named.length).toBeGreaterThan(30);
   const missing = named.filter(([, name, file = '']) => {
-    const source = read(`src/store/${file.includes('/') ? '' : 'raft/'}${file}`);
+    const source = read(file);
     return !new RegExp(`^((export )?(function|class) |  )${name}( \\{|\\(.*(\\{|$))`, 'm').test(source);
   });
   expect(missing.map(([text]) => text)).toEqual([]);
-});
-
-test('each script and test that the guided reading names exists', () => {
-  const named = page.match(/(?<=`)[\w/-]+\.(txt|test\.ts)(?=`)/g) ?? [];
-  expect(named.length).toBeGreaterThan(25);
-  const directories = ['', 'test/testdata/raft', 'test/testdata/rpc'];
-  expect(named.filter((file) => !directories.some((dir) => existsSync(join(REPO_ROOT, dir, file))))).toEqual([]);
 });
 
 test('the guided reading has at most 900 words', () => {
