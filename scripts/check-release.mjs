@@ -1,20 +1,25 @@
 // @ts-check
-/** `npm run check:release [-- PART...]`: runs every test and suite, or the named parts. test/README.md describes the check. */
+/** `npm run check:release [-- --all | PART...]`: runs the release check, or the named parts. test/README.md describes it. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { ensureInstalled, fail, root, say } from './ensure.mjs';
 import { PARTS } from './release-check/parts.mjs';
 import { runParts } from './release-check/run.mjs';
+import { TESTED_PAGE, withResults } from './release-check/tested-page.mjs';
 
 const CACHE = join(homedir(), '.cache', 'keel');
 
-const names = process.argv.slice(2);
+const runsAll = process.argv.includes('--all');
+const names = process.argv.slice(2).filter((word) => word !== '--all');
 if (names.includes('--help') || names.includes('-h')) {
   const width = Math.max(...PARTS.map(({ name }) => name.length));
-  console.log('usage: npm run check:release -- [PART...]\n');
-  for (const { name, about } of PARTS) console.log(`  ${name.padEnd(width)}  ${about}`);
+  /** @param {typeof PARTS} parts */
+  const list = (parts) => parts.map(({ name, about }) => `  ${name.padEnd(width)}  ${about}`).join('\n');
+  console.log('usage: npm run check:release -- [--all | PART...]');
+  console.log(`\nThe release check has these parts:\n${list(PARTS.filter(({ isFurther }) => !isFurther))}`);
+  console.log(`\nFurther parts run by name, or with --all:\n${list(PARTS.filter(({ isFurther }) => isFurther))}`);
   process.exit(0);
 }
 const unknown = names.find((name) => !PARTS.some((part) => part.name === name));
@@ -39,5 +44,10 @@ if (nodes.status !== 0) fail('the release check cannot start without Node 20 and
 process.env.PATH = `${join(tools, 'node-24', 'bin')}${delimiter}${process.env.PATH}`;
 process.env.KEEL_SIM_NODE = join(tools, 'node-20', 'bin', 'node');
 
-const chosen = PARTS.filter(({ name }) => names.length === 0 || names.includes(name));
-process.exitCode = await runParts(chosen, { root, records: join(CACHE, 'release-check') });
+const chosen = PARTS.filter(({ name, isFurther }) => runsAll || (names.length > 0 ? names.includes(name) : !isFurther));
+process.exitCode = await runParts(chosen, {
+  root,
+  logs: join(CACHE, 'release-check'),
+  version: JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
+  onRecord: () => writeFileSync(join(root, TESTED_PAGE), withResults(root)),
+});

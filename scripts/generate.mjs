@@ -10,6 +10,7 @@ import { keelVersion } from './generate/keel-version.mjs';
 import { pinKubernetes } from './generate/kube-modules.mjs';
 import { kubeTables } from './generate/kube-tables.mjs';
 import { metricsPage } from './generate/metrics-page.mjs';
+import { TESTED_PAGE, withResults } from './release-check/tested-page.mjs';
 
 /** Generators in the order in which they run. Each resolves to `{ 'path/from/root': text }` and writes nothing. */
 const GENERATORS = {
@@ -20,6 +21,7 @@ const GENERATORS = {
   metrics: metricsPage,
   errors: errorsPage,
   api: apiPage,
+  tested: () => ({ [TESTED_PAGE]: withResults(root) }),
 };
 
 async function apiPage() {

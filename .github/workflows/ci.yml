@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name) && '["gate"]' || '["gate", "store", "e2e", "sim", "client", "cli", "cluster", "kube", "deploy", "ui", "docs", "nodes", "faults", "mutants", "fuzz", "memory", "kube-faults"]') }}
+        part: ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name) && '["gate"]' || '["gate", "store", "e2e", "sim", "client", "cli", "cluster", "kube", "deploy", "ui", "docs", "nodes", "faults", "seeds", "mutants", "fuzz", "memory", "kube-faults"]') }}
     name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.part == 'gate' && 45 || 240 }}

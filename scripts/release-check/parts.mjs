@@ -3,6 +3,7 @@
  * The parts of `npm run check:release`, in the order in which they run. test/repo/release-check.test.ts fails if a test file or a
  * suite belongs to none of them.
  */
+import { readFileSync } from 'node:fs';
 
 /** @typedef {import('./run.mjs').Part} Part */
 
@@ -15,7 +16,7 @@ const suite = (nameAndArguments) => `npm run suite -- ${nameAndArguments}`;
 /** @param {string[]} files */
 const testAll = (...files) => `npm run test:all -- ${files.join(' ')}`;
 
-/** Each area of the tests is two parts: `NAME` runs its extended tests with fixed seeds, and `all-NAME` its share of `test:all`. */
+/** Each area is a part that runs its extended tests with fixed seeds. */
 const AREAS = {
   store: ['test/base/', 'test/store/'],
   e2e: ['test/e2e/'],
@@ -29,14 +30,33 @@ const AREAS = {
   docs: ['test/docs/', 'test/repo/', 'test/suites/', 'test/support/'],
 };
 
-/** These conformance tests need what a process node lacks. test/suites/README.md gives the reasons. */
-const BEYOND_A_PROCESS_NODE = [
-  'read only busybox container',
-  'should support sysctls',
-  'Pod InPlace Resize',
-  'Projected PodCertificate',
-  'ClusterTrustBundle',
-  'ImageVolume',
+const GUEST_PROGRAMS = ['mmdebstrap', 'linux.uml', 'qemu-aarch64', 'buildah'];
+
+/**
+ * With the gate and the areas, these parts must end within two hours on two cores.
+ * @type {Part[]}
+ */
+const SHORT_FORMS = [
+  { name: 'faults', about: 'ten minutes of the fault search', steps: ['npm run test:faults -- --seconds 600'] },
+  {
+    name: 'power-cuts',
+    about: 'power cuts on ext4, with a real kernel',
+    programs: GUEST_PROGRAMS,
+    steps: [suite('guest --only crash --file-systems ext4')],
+  },
+  {
+    name: 'robustness',
+    about: "etcd's robustness tests",
+    tools: 'etcd-3.7',
+    programs: ['go'],
+    steps: [suite('etcd --only robustness')],
+  },
+  {
+    name: 'package',
+    about: 'the package on the oldest and the newest Node',
+    tools: 'node-20.0 node-26',
+    steps: ['npm run test:package -- --nodes 20.0,26'],
+  },
 ];
 
 /** @type {Part[]} */
@@ -53,9 +73,9 @@ const SUITES = [
     ],
   },
   {
-    name: 'faults',
-    about: 'ten minutes of the fault search, and 500 new seeds of the simulator',
-    steps: ['npm run test:faults -- --seconds 600', 'npm run sim -- --seeds 500', suite('hand-overs')],
+    name: 'seeds',
+    about: '500 new seeds of the simulator, and clusters with and without leadership transfer',
+    steps: ['npm run sim -- --seeds 500', suite('hand-overs'), suite('hand-overs --from 613511216 --seeds 1')],
   },
   {
     name: 'mutants',
@@ -96,14 +116,14 @@ const SUITES = [
     name: 'differential',
     about: 'random requests and workloads beside etcd 3.7',
     tools: 'etcd-3.7',
-    steps: [suite('differential'), suite('workloads --runs 50')],
+    steps: [suite('differential'), suite('workloads --runs 50'), suite('workloads --seed 64702638 --runs 1')],
   },
   {
     name: 'etcd',
-    about: "etcd's own tests, with its robustness suite",
+    about: "etcd's common and end-to-end tests",
     tools: 'etcd-3.7',
     programs: ['go'],
-    steps: [suite('etcd')],
+    steps: [suite('etcd --only common'), suite('etcd --only e2e')],
   },
   {
     name: 'hosts',
@@ -155,7 +175,7 @@ const SUITES = [
   {
     name: 'guest',
     about: 'power cuts, memory limits, systemd, Docker and ARM64, on a real kernel',
-    programs: ['mmdebstrap', 'linux.uml', 'qemu-aarch64', 'buildah'],
+    programs: GUEST_PROGRAMS,
     steps: [testAll('test/e2e/systems/guest.long.test.ts'), suite('guest --only crash')],
   },
   {
@@ -186,10 +206,7 @@ const SUITES = [
     about: "Kubernetes' conformance tests",
     tools: 'kubectl',
     programs: ['go', 'dig', 'nslookup', 'nc'],
-    steps: [
-      suite(`conformance --skip '${BEYOND_A_PROCESS_NODE.join('|')}'`),
-      testAll('test/kube/conformance.long.test.ts'),
-    ],
+    steps: [suite('conformance --skip-known'), testAll('test/kube/conformance.long.test.ts')],
   },
   {
     name: 'kubelets',
@@ -233,26 +250,31 @@ const IN_SUITES = SUITES.flatMap(({ steps }) => steps.filter((step) => step.star
   .flatMap((step) => step.split(' '))
   .filter((word) => word.endsWith('.test.ts'));
 
-/** @param {string[]} directories @returns the arguments with which Vitest runs an area */
-function filesIn(directories) {
-  const others = IN_SUITES.filter((file) => directories.some((directory) => file.startsWith(directory)));
+const IN_GATE = readFileSync(new URL('../../.ci/tests', import.meta.url), 'utf8').match(/^[^#\s]+/gm) ?? [];
+
+/** @param {string[]} directories @param {string[]} elsewhere @returns the arguments with which Vitest runs an area */
+function filesIn(directories, elsewhere) {
+  const others = elsewhere.filter((file) => directories.some((directory) => file.startsWith(directory)));
   return [...directories, ...others.map((file) => `--exclude=${file}`)].join(' ');
 }
+
+/** @type {Part} */
+const LONG = {
+  name: 'long',
+  about: 'the tests of all areas with larger inputs and new seeds, and the long tests',
+  tools: USUAL,
+  steps: Object.values(AREAS).map((directories) => testAll(filesIn(directories, IN_SUITES))),
+};
 
 /** @type {Part[]} */
 export const PARTS = [
   { name: 'gate', about: '.ci/run', steps: ['npm run ci'] },
   ...Object.entries(AREAS).map(([name, directories]) => ({
     name,
-    about: `the extended tests in ${directories.join(', ')}`,
+    about: `the extended tests in ${directories.join(', ')} that the gate leaves out`,
     tools: USUAL,
-    steps: [`npm run test:extended -- --repeat-timeouts ${filesIn(directories)}`],
+    steps: [`npm run test:extended -- --repeat-timeouts ${filesIn(directories, [...IN_SUITES, ...IN_GATE])}`],
   })),
-  ...Object.entries(AREAS).map(([name, directories]) => ({
-    name: `all-${name}`,
-    about: `every test in ${directories.join(', ')}, with larger inputs and new seeds`,
-    tools: USUAL,
-    steps: [testAll(filesIn(directories))],
-  })),
-  ...SUITES,
+  ...SHORT_FORMS,
+  ...[LONG, ...SUITES].map((part) => ({ ...part, isFurther: true })),
 ];

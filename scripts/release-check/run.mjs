@@ -1,9 +1,11 @@
 // @ts-check
-/** Runs parts of the release check one after the other, remembers those that pass, and prints the table. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+/** Runs parts of the release check one after the other, records their results, and prints the table. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { alone } from '../alone.mjs';
+import { readCheckout } from './checkout.mjs';
+import { knownFailuresIn, readRecord, writeRecord } from './records.mjs';
 import { Steps } from './steps.mjs';
 
 /**
@@ -13,8 +15,20 @@ import { Steps } from './steps.mjs';
  * @property {string[]} steps commands for bash, which run in the root of the repository
  * @property {string} [tools] the arguments of `npm run tools` that install what the steps need
  * @property {string[]} [programs] further programs, which must be on PATH
+ * @property {boolean} [isFurther] the part runs only by name, or with --all
  *
- * @typedef {{ result: 'passed' | 'failed' | 'not run', reason: string, minutes?: number }} Outcome
+ * @typedef {object} Outcome
+ * @property {'passed' | 'failed' | 'not run'} result
+ * @property {string} reason
+ * @property {number} [minutes]
+ * @property {boolean} [hasFailedBefore]
+ * @property {import('./records.mjs').KnownFailure[]} [knownFailures]
+ *
+ * @typedef {object} Settings
+ * @property {string} root the repository
+ * @property {string} logs the directory for the logs
+ * @property {string} version
+ * @property {() => void} [onRecord] is called after a record was written
  */
 
 const REASON_LENGTH = 240;
@@ -25,68 +39,59 @@ const CHANGED = { result: 'not run', reason: 'files have changed since the check
 
 /**
  * @param {Part[]} parts
- * @param {{ root: string, records: string }} directories the repository, and where the logs and the passes are kept
+ * @param {Settings} settings
  * @returns {Promise<number>} the exit status, which is 0 only if every part has passed
  */
-export function runParts(parts, { root, records }) {
-  mkdirSync(records, { recursive: true });
+export function runParts(parts, settings) {
+  mkdirSync(settings.logs, { recursive: true });
   /** @param {number} pid */
   const onWait = (pid) => console.log(`Waiting for the release check in process ${pid} to end.`);
-  return alone(records, () => runEach(parts, root, records), onWait);
+  return alone(settings.logs, () => runEach(parts, settings), onWait);
 }
 
-/** @param {Part[]} parts @param {string} root @param {string} records */
-async function runEach(parts, root, records) {
+/** @param {Part[]} parts @param {Settings} settings */
+async function runEach(parts, { root, logs, version, onRecord }) {
   const steps = new Steps(root);
-  const { commit, tree, stamp } = readCheckout(root);
-  if (tree === undefined) console.log('The working tree has uncommitted changes, so no pass is reused or remembered.');
-  const directory = join(records, tree ?? 'uncommitted');
+  const { commit, source, stamp } = readCheckout(root);
+  if (source === undefined) console.log('The working tree has uncommitted changes, so no pass is reused or recorded.');
+  const directory = join(logs, source ?? 'uncommitted');
   mkdirSync(directory, { recursive: true });
   const hasChanged = () => readCheckout(root).stamp !== stamp;
 
   /** @param {Part} part @returns {Promise<Outcome>} */
   async function outcomeOf(part) {
-    const record = join(directory, `${part.name}.passed`);
-    if (tree !== undefined && existsSync(record)) {
-      const { reason, minutes } = JSON.parse(readFileSync(record, 'utf8'));
-      return { result: 'passed', reason: ['in an earlier run', reason].filter(Boolean).join('; '), minutes };
-    }
+    const last = readRecord(root, part.name);
+    const earlier = last?.source === source ? last : undefined;
+    if (earlier?.result === 'passed')
+      return { ...earlier, reason: ['in an earlier run', earlier.reason].filter(Boolean).join('; ') };
     if (steps.isInterrupted) return INTERRUPTED;
     if (hasChanged()) return CHANGED;
     const began = Date.now();
     const log = join(directory, `${part.name}.log`);
-    const outcome = { ...(await runPart(part, steps, log)), minutes: (Date.now() - began) / 60_000 };
+    const outcome = await runPart(part, steps, log);
+    const minutes = Math.round((Date.now() - began) / 6000) / 10;
+    const { result, reason, knownFailures = [] } = outcome;
     // The log of a failure is kept, since the next run may draw other seeds and pass.
-    if (outcome.result === 'failed') renameSync(log, join(directory, `${part.name}.failed-${began}.log`));
-    if (outcome.result !== 'passed') return outcome;
-    if (hasChanged()) return { ...outcome, ...CHANGED };
-    if (tree === undefined) return outcome;
-    const hasFailed = readdirSync(directory).some((name) => name.startsWith(`${part.name}.failed-`));
-    if (hasFailed) outcome.reason = `it has also failed on these files, so read that log. ${outcome.reason}`.trim();
-    writeFileSync(record, JSON.stringify(outcome));
-    return outcome;
+    if (result === 'failed') renameSync(log, join(directory, `${part.name}.failed-${began}.log`));
+    if (hasChanged()) return result === 'failed' ? { ...outcome, minutes } : { ...CHANGED, minutes };
+    if (result === 'not run' || source === undefined) return { ...outcome, minutes };
+    const hasFailedBefore = earlier !== undefined;
+    const record = { part: part.name, version, commit, source, result, minutes, hasFailedBefore };
+    writeRecord(root, { ...record, reason: withoutPaths(reason), knownFailures });
+    onRecord?.();
+    return { ...outcome, ...record };
   }
 
   /** @type {Map<string, Outcome>} */
   const outcomes = new Map();
   for (const part of parts) outcomes.set(part.name, await outcomeOf(part));
-  printTable(outcomes, `${commit}${tree === undefined ? ' with uncommitted changes' : ''}`, directory);
+  printTable(outcomes, `${commit}${source === undefined ? ' with uncommitted changes' : ''}`, directory);
   return [...outcomes.values()].every(({ result }) => result === 'passed') ? 0 : 1;
 }
 
-/**
- * Reads the state of the checkout. `tree` is the hash of the commit's tree, unless the files differ from it. `stamp` changes with any edit,
- * even with one that is undone again.
- * @param {string} root
- */
-function readCheckout(root) {
-  /** @param {string[]} args */
-  const git = (...args) => execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 26 }).trim();
-  const isClean = git('status', '--porcelain', '--untracked-files=all') === '';
-  const files = git('ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0').filter(Boolean);
-  const times = files.map((file) => `${file} ${statSync(join(root, file), { throwIfNoEntry: false })?.mtimeMs}`);
-  const tree = isClean ? git('rev-parse', 'HEAD^{tree}') : undefined;
-  return { commit: git('rev-parse', '--short', 'HEAD'), tree, stamp: times.sort().join('\n') };
+/** A record is committed, so it keeps only the last name of each absolute path. @param {string} text */
+function withoutPaths(text) {
+  return text.replace(/(?<![\w.$/:-])\/(?:[^\s/"']+\/)+/g, '.../').slice(0, REASON_LENGTH);
 }
 
 /** @param {Part} part @param {Steps} steps @param {string} log @returns {Promise<Outcome>} */
@@ -104,16 +109,17 @@ async function runPart({ name, steps: commands, tools, programs = [] }, steps, l
 
   const results = [];
   for (const command of commands) if (!steps.isInterrupted) results.push(await steps.run(command, log));
-  const failure = results.find((result) => result.failure !== undefined)?.failure;
-  if (failure !== undefined) return { result: 'failed', reason: failure };
-  if (steps.isInterrupted) return INTERRUPTED;
   const output = results.map((result) => result.output).join('\n');
+  const knownFailures = knownFailuresIn(output);
+  const failure = results.find((result) => result.failure !== undefined)?.failure;
+  if (failure !== undefined) return { result: 'failed', reason: failure, knownFailures };
+  if (steps.isInterrupted) return INTERRUPTED;
   // Tests and suites report what they could not run with a line of this form.
   const skipped = [...output.matchAll(/^skipped: (.*)/gm)].map(([, line]) => line);
   if (skipped.length > 0) {
     return { result: 'not run', reason: `incomplete, with ${skipped.length} skipped: ${skipped[0]}` };
   }
-  return { result: 'passed', reason: /^REPEATED: .*/m.exec(output)?.[0] ?? '' };
+  return { result: 'passed', reason: /^REPEATED: .*/m.exec(output)?.[0] ?? '', knownFailures };
 }
 
 /** @param {Map<string, Outcome>} outcomes @param {string} commit @param {string} directory */
@@ -124,8 +130,13 @@ function printTable(outcomes, commit, directory) {
     console.log(`${name.padEnd(width)}  ${result.padEnd(7)}  ${minutes.padStart(7)}  ${reason}`.trimEnd());
   console.log();
   printRow('part', 'result', 'minutes', 'reason');
-  for (const [name, { result, minutes, reason }] of outcomes) {
-    printRow(name, result, minutes?.toFixed(1) ?? '', reason.slice(0, REASON_LENGTH));
+  for (const [name, { result, minutes, reason, hasFailedBefore, knownFailures = [] }] of outcomes) {
+    const remarks = [
+      result === 'passed' && hasFailedBefore && 'it has also failed on these files, so read that log',
+      reason,
+      knownFailures.length > 0 && `known failures: ${knownFailures.length}`,
+    ];
+    printRow(name, result, minutes?.toFixed(1) ?? '', remarks.filter(Boolean).join('; ').slice(0, REASON_LENGTH));
   }
   const counts = ['passed', 'failed', 'not run'].map(
     (kind) => `${[...outcomes.values()].filter(({ result }) => result === kind).length} ${kind}`,

@@ -5,8 +5,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { testFolder } from '../deploy/registry.js';
+import { reportKnown } from '../suites/known-failures.js';
 import { REPO_ROOT } from '../support/programs/binaries.js';
 import { until } from '../support/time/until.js';
 import { needsSystem } from '../support/vitest/systems.js';
@@ -40,9 +41,14 @@ class Repository {
     return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
   }
 
+  recordOf(part: string): unknown {
+    const file = join(this.root, 'test', 'records', `${part}.json`);
+    return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+  }
+
   start(parts: Parts) {
     const list = Object.entries(parts).map(([name, part]) => ({ name, ...part }));
-    const args = JSON.stringify([list, { root: this.root, records: join(this.outside, 'records') }]);
+    const args = JSON.stringify([list, { root: this.root, logs: join(this.outside, 'logs'), version: '1.2.3' }]);
     const program = `import('${RUN}').then(async ({ runParts }) => { process.exitCode = await runParts(...${args}); })`;
     const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
     const result = Promise.all([text(child.stdout), once(child, 'exit')]).then(([output, [status]]) => {
@@ -96,13 +102,33 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     expect(repository.ran).toEqual(['a', 'b', 'b', 'c']);
   });
 
-  test('remembers a pass for the same files, whatever their commit', async () => {
+  test('remembers a pass for the same files, also once its record is committed', async () => {
     const repository = new Repository();
-    for (const content of ['one', 'two', 'one']) {
+    for (const content of ['one', 'one', 'two', 'two']) {
       repository.commit(content);
       await repository.check({ part: noted(content) });
     }
     expect(repository.ran).toEqual(['one', 'two']);
+  });
+
+  test('records each part that has passed or failed, with its commit and its known failures', async () => {
+    const repository = new Repository();
+    const known = { input: 'seed 7', reason: 'the link is full', release: '1.0.0' };
+    const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    reportKnown(known);
+    const line = write.mock.calls[0]![0];
+    write.mockRestore();
+    await repository.check({
+      good: { steps: [`printf '${line}'`] },
+      bad: { steps: ['echo "failed: see $PWD/log"; false'] },
+      absent: { steps: ['true'], programs: ['no-such-program'] },
+    });
+    const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: repository.root, encoding: 'utf8' }).slice(0, 8);
+    expect(['good', 'bad', 'absent'].map((part) => repository.recordOf(part))).toMatchObject([
+      { part: 'good', version: '1.2.3', commit, result: 'passed', knownFailures: [known] },
+      { part: 'bad', commit, result: 'failed', reason: expect.stringMatching(/: see \.\.\.\/log$/) },
+      undefined,
+    ]);
   });
 
   test.for(['file', 'untracked'])(
@@ -112,7 +138,7 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
       await repository.check({ a: noted('a') });
       writeFileSync(join(repository.root, file), 'changed');
       await repository.check({ a: noted('a'), b: noted('b') });
-      execFileSync('sh', ['-c', 'git checkout --quiet . && git clean -qf'], { cwd: repository.root });
+      execFileSync('sh', ['-c', 'git checkout --quiet . && git clean -qf untracked'], { cwd: repository.root });
       await repository.check({ a: noted('a'), b: noted('b') });
       expect(repository.ran).toEqual(['a', 'a', 'b', 'b']);
     },
@@ -135,9 +161,9 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     await repository.check({ part: noted('part', 'echo seed $((6 * 7)); false') });
     const { table } = await repository.check({ part: noted('part') });
     expect(table).toEqual([['part', 'passed', expect.stringContaining('has also failed')]]);
-    const records = join(repository.outside, 'records');
-    const logs = readdirSync(records, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
-    expect(logs.map((file) => readFileSync(join(records, file), 'utf8')).join()).toContain('seed 42');
+    const directory = join(repository.outside, 'logs');
+    const logs = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
+    expect(logs.map((file) => readFileSync(join(directory, file), 'utf8')).join()).toContain('seed 42');
   });
 
   test('reports a failure from before an interruption, and kills a step at the second signal', async () => {

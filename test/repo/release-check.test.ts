@@ -1,8 +1,9 @@
 /** No test is lost between the gate and the release check, and the pages name parts that exist. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { leftOutFiles } from '../support/vitest/file-tiers.js';
 import { root } from './house.js';
 
@@ -12,7 +13,7 @@ const filesIn = (directory: string) =>
 
 const PRINT_PARTS =
   "import('./scripts/release-check/parts.mjs').then(({ PARTS }) => console.log(JSON.stringify(PARTS)))";
-const parts: { name: string; steps: string[] }[] = JSON.parse(
+const parts: { name: string; steps: string[]; isFurther?: boolean }[] = JSON.parse(
   execFileSync(process.execPath, ['-e', PRINT_PARTS], { cwd: root, encoding: 'utf8' }),
 );
 const names = parts.map(({ name }) => name);
@@ -77,6 +78,33 @@ test('test/README.md gives each directory of src/ the parts that a change to it 
   expect(unmapped).toEqual([]);
   expect(mapped.filter((directory) => !existsSync(join(root, 'src', directory)))).toEqual([]);
   expect(names).toEqual(expect.arrayContaining(rows.flatMap(([, needed]) => quotedIn(needed!))));
+});
+
+test('a result in tested.md comes from its record, whatever the page said before', () => {
+  const copy = mkdtempSync(join(tmpdir(), 'keel-records-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(copy, path)), { recursive: true });
+    writeFileSync(join(copy, path), text);
+  };
+  const record = (part: string, result: string, source = 'same'): void => {
+    const knownFailures = part === 'ui' ? [{}, {}] : [];
+    const fields = { version: '1.2.3', commit: 'abcd', source, result, knownFailures };
+    write(`test/records/${part}.json`, JSON.stringify(fields));
+  };
+  const PRINT_PAGE = `import('./scripts/release-check/tested-page.mjs').then((m) => console.log(m.withResults(process.argv[1])))`;
+  const page = () => execFileSync(process.execPath, ['-e', PRINT_PAGE, copy], { cwd: root, encoding: 'utf8' });
+  write('docs/internals/tested.md', read('docs/internals/tested.md').replaceAll('no record', 'passed'));
+  expect(page().match(/^(\||\*\*).*\bpassed\b.*/gm)).toBe(null);
+
+  for (const { name } of parts.filter(({ isFurther }) => !isFurther)) record(name, 'passed');
+  expect(page()).toContain('**The release check has passed on 1.2.3, at commit abcd.**');
+  expect(page()).toContain('| `ui` | passed on 1.2.3 at abcd, with 2 known failures |');
+  record('faults', 'passed', 'other');
+  expect(page()).not.toContain('check has passed');
+  record('faults', 'failed');
+  expect(page()).not.toContain('check has passed');
+  expect(page()).toContain('| `faults` | failed on 1.2.3 at abcd |');
 });
 
 test('each claim outside the gate names a part of the release check, or says that it has none', () => {

@@ -7,14 +7,16 @@ import { parseArgs } from 'node:util';
 import { buildPrograms, CACHE } from '../kube/support/conformance/programs.js';
 import { runConformance } from '../kube/support/conformance/run.js';
 import { findProgram, missing } from '../support/programs/binaries.js';
+import { BEYOND_A_PROCESS_NODE, reportKnown } from './known-failures.js';
 
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 
-const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--unmarked] [--programs DIR] [--dir DIR] [TESTS...]
+const USAGE = `usage: npm run suite -- conformance [--skip PATTERN] [--skip-known] [--unmarked] [--programs DIR] [--dir DIR] [TESTS...]
 
   TESTS               pattern for the names of tests; each runs on a cluster of its own.
                       Default: ${GROUPS.map((group) => `'sig-(${group})'`).join(' ')}
   --skip PATTERN      leaves out tests with such names: '\\[Serial\\]'
+  --skip-known        leaves out the tests that cannot pass on a process node
   --unmarked          runs the tests of stable features that are not marked as conformance instead
   --programs DIR      where the tests are, or are built with Go (5 to 20 minutes). Default: KEEL_TEST_E2E_BIN's directory, or
                       ${CACHE}
@@ -26,6 +28,7 @@ function parse() {
     allowPositionals: true,
     options: {
       skip: { type: 'string' },
+      'skip-known': { type: 'boolean', default: false },
       unmarked: { type: 'boolean', default: false },
       programs: {
         type: 'string',
@@ -74,7 +77,7 @@ async function main(): Promise<number> {
   } catch (error) {
     return fail(`${(error as Error).message}\n${USAGE}`, 2);
   }
-  const { skip, unmarked, programs, dir: namedDirectory, help } = args.values;
+  const { unmarked, programs, dir: namedDirectory, help } = args.values;
   if (help) {
     say(USAGE);
     return 0;
@@ -88,6 +91,9 @@ async function main(): Promise<number> {
     say('the system allows no network of its own: ports and addresses are those of the machine');
   }
 
+  const known = args.values['skip-known'] ? BEYOND_A_PROCESS_NODE : [];
+  for (const one of known) reportKnown(one);
+  const skip = [args.values.skip ?? [], known.map(({ input }) => input)].flat().join('|');
   const dir = namedDirectory ?? makeReadableDirectory();
   const groups = args.positionals.length > 0 ? args.positionals : GROUPS.map((group) => `sig-(${group})`);
   const summary: string[] = [];
@@ -100,7 +106,7 @@ async function main(): Promise<number> {
       dir: folder,
       focus,
       unmarked,
-      ...(skip !== undefined && { skip }),
+      ...(skip !== '' && { skip }),
       onTest: ({ name, seconds, failure }) => {
         say(`${failure === undefined ? 'passed' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${name}`);
         if (failure !== undefined) say(`                 ${failure}`);

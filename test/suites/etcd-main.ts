@@ -9,6 +9,7 @@ import type { Outcome } from './etcd/outcomes.js';
 import { outcomeOf, readOutcomes } from './etcd/outcomes.js';
 import type { Suite } from './etcd/programs.js';
 import { buildSuite, RELEASE, SUITES } from './etcd/programs.js';
+import { reportKnown } from './known-failures.js';
 import { suiteArgs } from './suite-args.js';
 
 const CACHE = join(homedir(), '.cache', 'keel', 'etcd-tests');
@@ -134,7 +135,9 @@ function main(): boolean {
   if (all.length === 0) throw new Error(`--run ${args.run}: no test has such a name`);
 
   say('');
-  const reasons = all.flatMap(({ result, reason }) => (reason ? `${result}: ${reason}` : []));
+  for (const { name, result, reason, release } of all)
+    if (result === 'failed' && reason && release) reportKnown({ input: name, reason, release });
+  const reasons = all.flatMap(({ result, reason }) => (result === 'skipped' && reason ? `skipped: ${reason}` : []));
   for (const reason of new Set(reasons)) say(`${reasons.filter((other) => other === reason).length} ${reason}`);
   const unexpected = all.filter(isUnexpected).length;
   say(`${unexpected} unexpected`);

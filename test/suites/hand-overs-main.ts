@@ -4,6 +4,7 @@ import { Rng } from '../../src/base/util/rng.js';
 import { count } from '../../src/sim/selftest/runner/arguments.js';
 import { judgeHandOver } from '../../src/sim/selftest/scenarios/hand-over/judge.js';
 import { drawLayout } from '../../src/sim/selftest/scenarios/hand-over/layouts.js';
+import { maybeReportKnown } from './known-failures.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- hand-overs [--seeds N] [--from S]
@@ -20,7 +21,7 @@ for (let seed = from; seed < from + seeds; seed++) {
   const layout = drawLayout(new Rng(seed));
   const { handOvers, harms } = judgeHandOver(seed, layout);
   if (handOvers > 0) totals.moved++;
-  if (harms.length === 0) continue;
+  if (harms.every((harm) => maybeReportKnown(`hand-overs --from ${seed} --seeds 1`, harm))) continue;
   totals.harmed++;
   process.stdout.write(`seed ${seed}: ${harms.join('; ')}\n  ${JSON.stringify(layout)}\n`);
 }

@@ -10,6 +10,7 @@ import type { Finding } from '../support/workloads/judge.js';
 import type { Server, StepResult } from '../support/workloads/stage.js';
 import type { Workload } from '../support/workloads/workload.js';
 import { describeAction } from '../support/workloads/workload.js';
+import { maybeReportKnown } from './known-failures.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside SERVER] [--keel SERVER] [--no-costs] [--verbose]
@@ -24,7 +25,7 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
   --print          prints the workloads as JSON, and runs nothing
   --file PATH      runs the workload in this file, such as a printed one that you have cut down
 
-The exit code is 1 if there is an outcome. Costs are only reported. \`npm run tools -- NAME\` installs a server.
+The exit code is 1 if there is an outcome that is not a known failure. Costs are only reported. \`npm run tools -- NAME\` installs a server.
 `;
 
 const SERVERS: readonly string[] = ['etcd-3.7', ...RELEASES.slice(RELEASES.indexOf('keel-0.3.0'))];
@@ -129,7 +130,8 @@ async function main({ workloads, options, servers, isVerbose, onlyPrints }: Retu
       sayStep(workload, finding.step);
     }
     if (findings.length > 0) say(`  replay: npm run suite -- workloads ${replay} ${servers}`);
-    all.push(...findings);
+    const isKnown = ({ kind, text }: Finding): boolean => maybeReportKnown(`workloads ${replay}`, `${kind}: ${text}`);
+    all.push(...findings.filter((finding) => !isKnown(finding)));
   }
   const outcomes = all.filter(isOutcome).length;
   const costs = options.withCosts ? `, costs: ${all.filter(({ kind }) => kind === 'cost').length}` : '';

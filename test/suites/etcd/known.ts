@@ -2,8 +2,10 @@ const OTHER_RELEASE = 'expects the version of the tests, 3.7.4, where Keel and e
 const WHOLE_MEMBER_SLEEPS = "a failpoint's sleep stops the whole member, where etcd stops one goroutine";
 const IDLE_LEADER = 'an idle leader of Keel saves nothing, so it does not reach the failpoint raftBeforeSave';
 
-/** Tests that do not pass: the result, the name, a text of the output, and the reason. */
-export const KNOWN: readonly (readonly ['failed' | 'skipped', RegExp, string, string])[] = [
+/** A test that does not pass: the result, the name, a text of the output, and the reason. */
+type Known = readonly ['failed' | 'skipped', RegExp, string, string];
+
+const SEEN_IN_0_11: readonly Known[] = [
   [
     'failed',
     /^TestAuthority\//,
@@ -79,3 +81,6 @@ export const KNOWN: readonly (readonly ['failed' | 'skipped', RegExp, string, st
   ['failed', /^TestLeaseRevoke_\w+\//, 'execute.go:47', IDLE_LEADER],
   ['skipped', /^TestLeaseRevoke_\w+\/5_members$/, 'leaked goroutined BEFORE test', 'follows a subtest that has failed'],
 ];
+
+/** The known results, by the release in which they were seen. */
+export const KNOWN: Readonly<Record<string, readonly Known[]>> = { '0.11.0': SEEN_IN_0_11 };

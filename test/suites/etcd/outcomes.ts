@@ -6,6 +6,8 @@ export interface Outcome {
   readonly result: 'passed' | 'failed' | 'skipped';
   /** Set if the test is known not to pass, and its output shows the known cause. */
   readonly reason: string | undefined;
+  /** The release in which that cause was seen. */
+  readonly release?: string;
 }
 
 const RESULTS: Record<string, Outcome['result']> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
@@ -33,8 +35,11 @@ export function readOutcomes(log: string): Outcome[] {
 }
 
 export function outcomeOf(name: string, result: Outcome['result'], output: string): Outcome {
-  const known = KNOWN.find(
-    ([expected, names, text]) => expected === result && names.test(name) && output.includes(text),
-  );
-  return { name, result, reason: known?.[3] };
+  for (const [release, all] of Object.entries(KNOWN)) {
+    const known = all.find(
+      ([expected, names, text]) => expected === result && names.test(name) && output.includes(text),
+    );
+    if (known !== undefined) return { name, result, reason: known[3], release };
+  }
+  return { name, result, reason: undefined };
 }

@@ -1,0 +1,42 @@
+// @ts-check
+/** The records of the release check: one file in test/records/ for each part, with its last run that passed or failed. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/**
+ * @typedef {{ input: string, reason: string, release: string }} KnownFailure
+ *
+ * @typedef {object} PartRecord
+ * @property {string} part
+ * @property {string} version
+ * @property {string} commit
+ * @property {string} source the hash of the commit's files, without those that a run writes
+ * @property {'passed' | 'failed'} result
+ * @property {string} reason why the part has failed, or what to know about its pass
+ * @property {number} minutes
+ * @property {boolean} hasFailedBefore whether an earlier run on the same source has failed
+ * @property {KnownFailure[]} knownFailures
+ */
+
+export const RECORDS = 'test/records';
+
+/** @param {string} root @param {string} part @returns {PartRecord | undefined} */
+export function readRecord(root, part) {
+  const file = join(root, RECORDS, `${part}.json`);
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+}
+
+/** @param {string} root @param {PartRecord} record */
+export function writeRecord(root, record) {
+  mkdirSync(join(root, RECORDS), { recursive: true });
+  writeFileSync(join(root, RECORDS, `${record.part}.json`), `${JSON.stringify(record, null, 2)}\n`);
+}
+
+/** Finds the lines that `reportKnown` of test/suites/known-failures.ts has printed. @param {string} output @returns {KnownFailure[]} */
+export function knownFailuresIn(output) {
+  const lines = new Set(output.match(/^known failure: .* \| .* \| seen in \S+$/gm));
+  return [...lines].map((line) => {
+    const [, input = '', reason = '', release = ''] = /^known failure: (.*) \| (.*) \| seen in (\S+)$/.exec(line) ?? [];
+    return { input, reason, release };
+  });
+}

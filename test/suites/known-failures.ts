@@ -1,0 +1,55 @@
+/**
+ * Failures that are understood, and with which a suite passes. A lost or wrong write is never one of them. Those of etcd's own tests
+ * are in etcd/known.ts.
+ */
+
+export interface KnownFailure {
+  /** What fails: the arguments of the suite, or the name of a test. */
+  readonly input: string;
+  readonly reason: string;
+  /** The release in which the failure was first seen. */
+  readonly release: string;
+}
+
+/** `shows` is a part of the finding, so that another failure on the same input still fails the suite. */
+type Entry = KnownFailure & { readonly shows: RegExp };
+
+const KNOWN_FAILURES: readonly Entry[] = [
+  {
+    input: 'workloads --seed 64702638 --runs 1',
+    shows: /^unserved: .*memory budget/,
+    reason:
+      'under a budget of 256 MiB, Keel rejects puts before a lease has 220,000 keys, since it reserves memory for the end of the lease',
+    release: '0.10.0',
+  },
+  {
+    input: 'hand-overs --from 613511216 --seeds 1',
+    shows: /slower/,
+    reason: 'the writes fill uplinks of 256 kbit/s unnoticed, and a leadership transfer makes the clients slower',
+    release: '0.11.0',
+  },
+];
+
+const NO_SUCH_VOLUME = 'process nodes have no such volumes';
+
+/** The conformance tests with these words in their names need what a process node lacks. */
+export const BEYOND_A_PROCESS_NODE: readonly KnownFailure[] = Object.entries({
+  'read only busybox container': "compares an error message of busybox with that of the machine's sh",
+  'should support sysctls': 'calls /bin/sysctl, which many machines have in /sbin',
+  'Pod InPlace Resize': "reads the container's limits from its cgroup, and a process node makes no cgroups",
+  'Projected PodCertificate': NO_SUCH_VOLUME,
+  ClusterTrustBundle: NO_SUCH_VOLUME,
+  ImageVolume: NO_SUCH_VOLUME,
+}).map(([input, reason]) => ({ input, reason, release: '0.8.0' }));
+
+/** The release check copies these lines into the part's record. */
+export function reportKnown({ input, reason, release }: KnownFailure): void {
+  process.stdout.write(`known failure: ${input} | ${reason} | seen in ${release}\n`);
+}
+
+/** Reports a finding if it is known for this input. @returns whether it is known */
+export function maybeReportKnown(input: string, finding: string): boolean {
+  const known = KNOWN_FAILURES.find((one) => one.input === input && one.shows.test(finding));
+  if (known !== undefined) reportKnown(known);
+  return known !== undefined;
+}
