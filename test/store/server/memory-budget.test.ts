@@ -81,6 +81,7 @@ describe('the log of a member with a memory budget', () => {
     const stepped: unknown[] = [];
     const raft = {
       log: { bytes: 101, appliedStable: 1 },
+      lostEntries: { lostIndex: 0 },
       commitIndex: 2,
       step: (message: unknown) => stepped.push(message),
     };
