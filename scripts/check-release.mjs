@@ -49,5 +49,5 @@ process.exitCode = await runParts(chosen, {
   root,
   logs: join(CACHE, 'release-check'),
   version: JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
-  onRecord: () => writeFileSync(join(root, TESTED_PAGE), withResults(root)),
+  writePage: () => writeFileSync(join(root, TESTED_PAGE), withResults(root)),
 });

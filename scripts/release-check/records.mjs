@@ -23,7 +23,14 @@ export const RECORDS = 'test/records';
 /** @param {string} root @param {string} part @returns {PartRecord | undefined} */
 export function readRecord(root, part) {
   const file = join(root, RECORDS, `${part}.json`);
-  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+  if (!existsSync(file)) return undefined;
+  try {
+    const record = JSON.parse(readFileSync(file, 'utf8'));
+    if (record.part === part) return record;
+  } catch {
+    // The error below names the file.
+  }
+  throw new Error(`${RECORDS}/${part}.json is not a record of the part ${part}; delete it, and run that part again`);
 }
 
 /** @param {string} root @param {PartRecord} record */

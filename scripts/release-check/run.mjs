@@ -1,7 +1,7 @@
 // @ts-check
 /** Runs parts of the release check one after the other, records their results, and prints the table. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { alone } from '../alone.mjs';
 import { readCheckout } from './checkout.mjs';
@@ -28,7 +28,7 @@ import { Steps } from './steps.mjs';
  * @property {string} root the repository
  * @property {string} logs the directory for the logs
  * @property {string} version
- * @property {() => void} [onRecord] is called after a record was written
+ * @property {() => void} [writePage] brings the generated results up to date with the records
  */
 
 const REASON_LENGTH = 240;
@@ -50,19 +50,24 @@ export function runParts(parts, settings) {
 }
 
 /** @param {Part[]} parts @param {Settings} settings */
-async function runEach(parts, { root, logs, version, onRecord }) {
+async function runEach(parts, { root, logs, version, writePage }) {
   const steps = new Steps(root);
   const { commit, source, stamp } = readCheckout(root);
   if (source === undefined) console.log('The working tree has uncommitted changes, so no pass is reused or recorded.');
   const directory = join(logs, source ?? 'uncommitted');
   mkdirSync(directory, { recursive: true });
   const hasChanged = () => readCheckout(root).stamp !== stamp;
+  // A record may have been deleted, and the gate fails if the page differs from the records.
+  writePage?.();
 
   /** @param {Part} part @returns {Promise<Outcome>} */
   async function outcomeOf(part) {
     const last = readRecord(root, part.name);
-    const earlier = last?.source === source ? last : undefined;
-    if (earlier?.result === 'passed')
+    const earlier = source !== undefined && last?.source === source ? last : undefined;
+    // The logs know of a failure even if its record was deleted, or was replaced by an older one.
+    const hasFailedLog = readdirSync(directory).some((name) => name.startsWith(`${part.name}.failed-`));
+    const hasFailedBefore = hasFailedLog || earlier?.result === 'failed';
+    if (earlier?.result === 'passed' && (earlier.hasFailedBefore || !hasFailedLog))
       return { ...earlier, reason: ['in an earlier run', earlier.reason].filter(Boolean).join('; ') };
     if (steps.isInterrupted) return INTERRUPTED;
     if (hasChanged()) return CHANGED;
@@ -75,10 +80,9 @@ async function runEach(parts, { root, logs, version, onRecord }) {
     if (result === 'failed') renameSync(log, join(directory, `${part.name}.failed-${began}.log`));
     if (hasChanged()) return result === 'failed' ? { ...outcome, minutes } : { ...CHANGED, minutes };
     if (result === 'not run' || source === undefined) return { ...outcome, minutes };
-    const hasFailedBefore = earlier !== undefined;
     const record = { part: part.name, version, commit, source, result, minutes, hasFailedBefore };
     writeRecord(root, { ...record, reason: withoutPaths(reason), knownFailures });
-    onRecord?.();
+    writePage?.();
     return { ...outcome, ...record };
   }
 

@@ -45,14 +45,16 @@ export function withResults(root) {
   const head = lines.indexOf(HEAD);
   const summary = lines.findIndex((line) => line.startsWith('**The release check '));
   if (head < 0 || summary < 0) throw new Error(`${TESTED_PAGE} has lost its table of results, or the summary above it`);
-  lines[summary] = summaryOf(root);
+  const withRow = new Set();
   for (let i = head + 2; lines[i]?.startsWith('|'); i++) {
     const cells = String(lines[i]).split('|');
     const parts = [...String(cells[3]).matchAll(/`(.+?)`/g)].map(([, part = '']) => part);
+    for (const part of parts) withRow.add(part);
     const results = parts.map((part) => `${parts.length > 1 ? `\`${part}\`: ` : ''}${resultOf(root, part)}`);
     cells[4] = ` ${results.join('; ') || 'no record'} `;
     lines[i] = cells.join('|');
   }
+  lines[summary] = `${summaryOf(root)} ${othersOf(root, withRow)}`;
   return lines.join('\n');
 }
 
@@ -61,10 +63,11 @@ function resultOf(root, part) {
   const record = readRecord(root, part);
   if (record === undefined)
     return part in BEFORE_RECORDS ? `no record, last run on ${BEFORE_RECORDS[part]}` : 'no record';
-  const { result, version, commit, knownFailures, hasFailedBefore } = record;
+  const { result, reason, version, commit, knownFailures, hasFailedBefore } = record;
   const { length } = knownFailures;
   const known = length === 0 ? '' : `, with ${length} known failure${length === 1 ? '' : 's'}`;
-  const repeated = result === 'passed' && hasFailedBefore ? ', after a run that failed' : '';
+  const wasRepeated = result === 'passed' && (hasFailedBefore || reason.startsWith('REPEATED'));
+  const repeated = wasRepeated ? ', on a second try' : '';
   return `${result} on ${version} at ${commit}${known}${repeated}`;
 }
 
@@ -75,4 +78,13 @@ function summaryOf(root) {
   const hasPassed = records.every((record) => record?.result === 'passed' && record.source === gate?.source);
   if (hasPassed) return `**The release check has passed on ${gate?.version}, at commit ${gate?.commit}.**`;
   return '**The release check has no record of a pass of all its parts on the same source.**';
+}
+
+/** Names the recorded parts that no claim rests on, so that the page shows every failure. @param {string} root @param {Set<string>} withRow */
+function othersOf(root, withRow) {
+  const others = PARTS.filter(({ name }) => !withRow.has(name) && readRecord(root, name) !== undefined);
+  const results = others.map(({ name }) => `\`${name}\` ${resultOf(root, name)}`);
+  return results.length === 0
+    ? 'The parts without a row have no record.'
+    : `Of the parts without a row, ${results.join('; ')}.`;
 }

@@ -1,7 +1,7 @@
 /** The release check runs parts of a few shell commands here, in a repository of their own. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
@@ -164,6 +164,17 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     const directory = join(repository.outside, 'logs');
     const logs = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
     expect(logs.map((file) => readFileSync(join(directory, file), 'utf8')).join()).toContain('seed 42');
+  });
+
+  test('reuses no pass that is older than a failure on the same files', async () => {
+    const repository = new Repository();
+    await repository.check({ part: noted('part') });
+    repository.commit('one');
+    rmSync(join(repository.root, 'test', 'records'), { recursive: true });
+    await repository.check({ part: noted('part', 'false') });
+    execFileSync('git', ['checkout', '--quiet', '.'], { cwd: repository.root });
+    await repository.check({ part: noted('part') });
+    expect([repository.ran.length, repository.recordOf('part')]).toMatchObject([3, { hasFailedBefore: true }]);
   });
 
   test('reports a failure from before an interruption, and kills a step at the second signal', async () => {

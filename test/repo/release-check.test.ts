@@ -89,7 +89,7 @@ test('a result in tested.md comes from its record, whatever the page said before
   };
   const record = (part: string, result: string, source = 'same'): void => {
     const knownFailures = part === 'ui' ? [{}, {}] : [];
-    const fields = { version: '1.2.3', commit: 'abcd', source, result, knownFailures };
+    const fields = { part, version: '1.2.3', commit: 'abcd', source, result, reason: '', knownFailures };
     write(`test/records/${part}.json`, JSON.stringify(fields));
   };
   const PRINT_PAGE = `import('./scripts/release-check/tested-page.mjs').then((m) => console.log(m.withResults(process.argv[1])))`;
@@ -100,6 +100,8 @@ test('a result in tested.md comes from its record, whatever the page said before
   for (const { name } of parts.filter(({ isFurther }) => !isFurther)) record(name, 'passed');
   expect(page()).toContain('**The release check has passed on 1.2.3, at commit abcd.**');
   expect(page()).toContain('| `ui` | passed on 1.2.3 at abcd, with 2 known failures |');
+  record('kill', 'failed');
+  expect(page()).toContain('`kill` failed on 1.2.3 at abcd');
   record('faults', 'passed', 'other');
   expect(page()).not.toContain('check has passed');
   record('faults', 'failed');
