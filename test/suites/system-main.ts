@@ -224,7 +224,7 @@ try {
   await step('keel kube runs a pod on simulated nodes', kube);
   if (tutorial) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
 } catch (err) {
-  console.error(`${output}\nFAILED on Node ${process.version}; files and logs are in ${dir}\n`, err);
+  console.error(`${output}\nfailed: the system test on Node ${process.version}; files and logs are in ${dir}\n`, err);
   process.exitCode = 1;
 }
 const running = children.filter((child) => child.exitCode === null && child.signalCode === null);

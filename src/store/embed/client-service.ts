@@ -180,7 +180,11 @@ export class ClientService {
     await new Promise<void>((done) => member.stop(done));
     this.dialer.endOpenCalls();
     this.#lobby.close();
-    for (const server of [this.#http1, this.#metrics]) server.close().closeAllConnections();
+    for (const server of [this.#http1, this.#metrics]) {
+      // On Node 20.0, close() returns nothing, so the two calls cannot be chained.
+      server.close();
+      server.closeAllConnections();
+    }
   }
 }
 
