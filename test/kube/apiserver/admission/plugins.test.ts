@@ -9,6 +9,7 @@ import { defaultTolerationSeconds } from '../../../../src/kube/apiserver/admissi
 import { NamespaceLifecycle } from '../../../../src/kube/apiserver/admission/namespace-lifecycle.js';
 import { priority } from '../../../../src/kube/apiserver/admission/priority.js';
 import { readThrough } from '../../../../src/kube/apiserver/admission/read-through.js';
+import { runtimeClass } from '../../../../src/kube/apiserver/admission/runtime-class.js';
 import { ServiceAccountPlugin } from '../../../../src/kube/apiserver/admission/service-account.js';
 import { storageProtection } from '../../../../src/kube/apiserver/admission/storage-protection.js';
 import { taintNodes } from '../../../../src/kube/apiserver/admission/taint-nodes.js';
@@ -246,6 +247,37 @@ describe('ServiceAccount admission', () => {
     const mirror = pod({}, { annotations: { 'kubernetes.io/config.mirror': 'x' } });
     expect(await admitted(mirror)).toEqual(pod().spec);
   });
+});
+
+describe('RuntimeClass admission', () => {
+  const overhead = { cpu: '1' };
+  beforeEach(() => {
+    const kind = { apiVersion: 'node.k8s.io/v1', kind: 'RuntimeClass' };
+    cluster.seed({ ...kind, metadata: { name: 'light' } });
+    cluster.seed({ ...kind, metadata: { name: 'heavy' }, overhead: { podFixed: overhead } });
+  });
+
+  it('gives a pod the overhead of its class, and rejects another one', async () => {
+    const request = create(pod({ runtimeClassName: 'heavy' }));
+    await runtimeClass(cluster).admit(request);
+    await runtimeClass(cluster).validate(request);
+    expect(request.object?.spec.overhead).toEqual(overhead);
+    const other = create(pod({ runtimeClassName: 'heavy', overhead: { cpu: '2' } }));
+    expect((await refused(runtimeClass(cluster).admit(other))).message).toContain("doesn't match");
+  });
+
+  it.each([{}, { runtimeClassName: 'light' }])(
+    'rejects the overhead of a pod with %j only after the pod has been validated',
+    async (spec) => {
+      const request = create(pod({ ...spec, overhead }));
+      await runtimeClass(cluster).admit(request);
+      const error = await refused(runtimeClass(cluster).validate(request));
+      expect(error).toMatchObject({
+        code: 403,
+        message: expect.stringContaining('without corresponding RuntimeClass'),
+      });
+    },
+  );
 });
 
 describe('Priority admission', () => {

@@ -110,6 +110,13 @@ describe('validation of cluster kinds', () => {
     ['Node', {}, { 'status.capacity': { pods: '1500m' } }, 'status.capacity.pods', 'status.allocatable.pods'],
     ['Node', {}, { 'spec.podCIDRs': ['10.1.0.0/24', '10.2.0.0/24'] }, 'spec.podCIDRs'],
     ['Namespace', {}, { 'spec.finalizers': ['x'] }, 'spec.finalizers'],
+    [
+      'VolumeAttachment',
+      { spec: { attacher: 'a.b', nodeName: 'a', source: { persistentVolumeName: 'a' } } },
+      { 'spec.source.persistentVolumeName': '' },
+      'spec.source.persistentVolumeName',
+      'spec.source.persistentVolumeName',
+    ],
     ['PersistentVolume', VOLUME, { 'spec.nodeAffinity': {} }, 'spec.nodeAffinity.required'],
     [
       'PersistentVolume',

@@ -53,6 +53,17 @@ test.each([
   expect(fieldsOf(updateRefusals(kind, body, withPaths(body, { [path]: 'other' })))).toEqual([cause]);
 });
 
+test('duplicates are reported even in a list of binding conditions that is too long', () => {
+  const slice = withPaths(SLICE, {
+    'spec.devices.0.bindingConditions': ['a', 'b', 'c', 'd', 'a'],
+    'spec.devices.0.bindingFailureConditions': ['e'],
+  });
+  expect(fieldsOf(refusals('ResourceSlice', slice))).toEqual([
+    'spec.devices[0].bindingConditions: Too many',
+    'spec.devices[0].bindingConditions[4]: Duplicate value',
+  ]);
+});
+
 test('a device may be shared only in the steps of its policy', () => {
   const shared = (usual: string) =>
     withPaths(SLICE, {

@@ -75,6 +75,12 @@ test('podIP fills podIPs and is an address, and a container that is never restar
   expect(statusRefusals('Pod', never, ended!, running!)).toEqual(['status.containerStatuses[0].state']);
 });
 
+test('a wrong name of a claim in the status of a pod is reported at its own field', () => {
+  const pod = withPaths(POD, { 'spec.resourceClaims': [{ name: 'gpu', resourceClaimTemplateName: 'gpu' }] });
+  const status = { resourceClaimStatuses: [{ name: 'gpu', resourceClaimName: 'A_' }] };
+  expect(statusRefusals('Pod', pod, {}, status)).toEqual(['status.resourceClaimStatuses[0].resourceClaimName']);
+});
+
 const OWN_SELECTOR = { 'spec.selector.matchLabels.app': 'a', 'spec.template.metadata.labels.app': 'a' };
 test.each([
   ['Job', JOB, OWN_SELECTOR, ['spec.selector']],

@@ -100,6 +100,20 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver refuses an empty list of restart rules in an ephemeral container. For Keel it is no list.',
   },
   {
+    line: /\.ephemeralContainers\.0\.resources\.(limits|requests)( = \{\}|\.\w+ = absent) .*=> causes: lacks \S+\.resources FieldValueForbidden/,
+    reason: 'kube-apiserver rejects an empty map of resources in an ephemeral container. For Keel it is no map.',
+  },
+  {
+    line: /\.volumeClaimTemplate\.metadata\.(ownerReferences|managedFields|finalizers)( = \[\]|\.0 = absent) .*=> accepts: /,
+    reason:
+      'kube-apiserver rejects these lists in the template of an ephemeral volume even if they are empty. Keel drops an empty one.',
+  },
+  {
+    line: /^(ResourceSlice|DeviceTaintRule) update \S+\.(timeAdded = "\S+\.\d+\S+"|validRange\.\w+ = "1024Mi") .*=> (managed: |object: .metadata.generation )/,
+    reason:
+      'kube-apiserver compares a time or an amount as it was sent, although it stores the shortened form. Keel compares what it stores, and sees no change.',
+  },
+  {
     line: /^(CSINode \w+ status\b|Pod .* status.nodeAllocatableResourceClaimStatuses\b).*=> managed: /,
     reason: 'Both servers drop these alpha fields, and record different owners of them.',
   },

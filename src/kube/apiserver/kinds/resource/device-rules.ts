@@ -93,15 +93,18 @@ export const OPAQUE: Rule<DeviceClassConfiguration['opaque']> = present(
   struct({ driver: validateDriver, parameters: validateOpaque }),
 );
 
-const BINDING_CONDITIONS = set<string>(4, matches(checkQualifiedName));
+const BINDING_CONDITIONS = list<string>(4, matches(checkQualifiedName));
 
 /** Validates the conditions that a scheduler waits for before it binds a pod, and those at which it gives up. */
 export function validateBinding(
   holder: Field<{ bindingConditions?: string[]; bindingFailureConditions?: string[] }>,
 ): void {
   const [good, bad] = [holder.at('bindingConditions'), holder.at('bindingFailureConditions')];
-  BINDING_CONDITIONS(good);
-  BINDING_CONDITIONS(bad);
+  for (const conditions of [good, bad]) {
+    BINDING_CONDITIONS(conditions);
+    const seen = new Set();
+    for (const condition of conditions.items()) condition.once(seen);
+  }
   const awaited = new Set(good.value);
   for (const condition of bad.items()) {
     if (awaited.has(condition.value))

@@ -63,7 +63,8 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
     if (persistentVolumeName === undefined && !inlineVolumeSpec) source.required(why);
     else if (persistentVolumeName !== undefined && inlineVolumeSpec) source.forbidden(why);
     else if (inlineVolumeSpec) validateInline(source.at('inlineVolumeSpec').with(inlineVolumeSpec));
-    else source.at('persistentVolumeName').mandatory(checkDnsSubdomain);
+    else source.at('persistentVolumeName').mandatory();
+    if (persistentVolumeName !== undefined) source.at('persistentVolumeName').matches(checkDnsSubdomain);
   },
   validateUpdate: (object, old) => object.at('spec').unchanged(old.spec),
   validateStatusUpdate(object) {

@@ -32,10 +32,9 @@ function validateClaims(status: Field<PodStatus>, spec: PodSpec): void {
   const seen = new Set();
   for (const claim of status.at('resourceClaimStatuses').items()) {
     const name = claim.at('name');
-    const { resourceClaimName } = claim.value;
     if (!claims.has(name.value)) name.invalid('must match the name of an entry in `spec.resourceClaims`');
     name.once(seen);
-    if (resourceClaimName !== undefined) name.with(resourceClaimName).matches(checkDnsSubdomain);
+    if (claim.value.resourceClaimName !== undefined) claim.at('resourceClaimName').matches(checkDnsSubdomain);
   }
 }
 
