@@ -7,6 +7,7 @@ import { SCHEMA, SELF, tableOf } from '../kube/api/cel/sample.js';
 import { estimatesOf, resultsOf, schemaAnswers } from '../kube/support/cel/answers.js';
 import { runSpecification } from '../kube/support/cel/specification.js';
 import { Server } from '../kube/support/differential/servers.js';
+import { maybeReportKnown } from './known-failures.js';
 import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run suite -- cel [OPTIONS] [FILE...]
@@ -60,7 +61,7 @@ async function main(): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
   const servers = await Promise.all([Server.keel(), Server.judge()]);
   let differences = 0;
-  /** @returns the answers of kube-apiserver */
+  /** @returns the answers of kube-apiserver, and those of Keel for the known failures */
   async function compare<T>(
     name: string,
     all: T[],
@@ -74,8 +75,12 @@ async function main(): Promise<number> {
       for (const [i, one] of some.entries()) {
         if (seen[i] === right[i] || (!values.words && [seen, right].every((list) => list[i]!.startsWith('fails'))))
           continue;
-        differences++;
-        console.log(`${Array.isArray(one) ? one[1].rule : one}\n    is ${seen[i]}\n    not ${right[i]}`);
+        const finding = `${Array.isArray(one) ? one[1].rule : one}\n    is ${seen[i]}\n    not ${right[i]}`;
+        if (maybeReportKnown('cel', finding)) right[i] = seen[i]!;
+        else {
+          differences++;
+          console.log(finding);
+        }
       }
       answers.push(...right);
     }

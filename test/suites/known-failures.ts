@@ -28,6 +28,21 @@ const KNOWN_FAILURES: readonly Entry[] = [
     reason: 'the writes fill uplinks of 256 kbit/s unnoticed, and a leadership transfer makes the clients slower',
     release: '0.11.0',
   },
+  {
+    input: 'cel',
+    shows:
+      /isURL\(x\)\)\s+is list \[\[true, false, false, false, true, true, true\]\]\s+not list \[\[true, false, false, false, true, false, false\]\]$/,
+    reason:
+      'Go 1.26 rejects the hosts of https://a[::1] and https://::1. Keel still accepts them, so that objects that it has accepted stay valid',
+    release: '0.12.0',
+  },
+  {
+    input: 'cel',
+    shows: /f: 3000000000\}\s+is (.*)\s+not <nil> Invalid, \1$/,
+    reason:
+      'Kubernetes 1.37 checks the range of a custom field with the format int32. Keel does not, so that objects that it has accepted stay valid',
+    release: '0.12.0',
+  },
 ];
 
 const NO_SUCH_VOLUME = 'process nodes have no such volumes';

@@ -104,7 +104,7 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver rejects an empty map of resources in an ephemeral container. For Keel it is no map.',
   },
   {
-    line: /\.volumeClaimTemplate\.metadata\.(ownerReferences|managedFields|finalizers)( = \[\]|\.0 = absent) .*=> accepts: /,
+    line: /\.volumeClaimTemplate\.metadata\.(ownerReferences|managedFields|finalizers)( = \[\]|\.0 = absent) .*=> (accepts: |causes: lacks \S+\.volumeClaimTemplate\.metadata\.\1 FieldValueForbidden$)/,
     reason:
       'kube-apiserver rejects these lists in the template of an ephemeral volume even if they are empty. Keel drops an empty one.',
   },
