@@ -14,6 +14,8 @@ import { askJson } from './proxy/ask-json.js';
 import type { ProxyTarget } from './proxy/reverse-proxy.js';
 
 const ROUND_MS = 30_000;
+const FIRST_RETRY_MS = 250;
+const FAILED_CHECK = 'FailedDiscoveryCheck';
 
 type Resources = RemoteVersion['resources'];
 type Served = Pick<RemoteVersion, 'resources' | 'openapi'>;
@@ -46,7 +48,8 @@ export class RemoteProber implements RemoteVersions {
   readonly #options: ProberOptions;
   readonly #known = new Map<string, RemoteVersion>();
   generation = 0;
-  #timer: ReturnType<typeof setInterval> | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  #retryMs = FIRST_RETRY_MS;
   #running = false;
   #again = false;
   #stopped = false;
@@ -61,13 +64,12 @@ export class RemoteProber implements RemoteVersions {
       // Status updates, such as our own, need no new check.
       const before = JSON.stringify(old?.spec?.service ?? null);
       const after = JSON.stringify(object?.spec?.service ?? null);
-      if (before !== after) void this.round();
+      if (before !== after) this.#onChange();
     });
     // A real pod that joins simulated ones may store objects, which the deletion of a namespace must then wait for.
     this.#options.slices.onChange((slice, old) => {
-      if (this.#needsProbe(slice ?? old)) void this.round();
+      if (this.#needsProbe(slice ?? old)) this.#onChange();
     });
-    this.#timer = setInterval(() => void this.round(), this.#options.roundMs ?? ROUND_MS).unref();
     void this.round();
   }
 
@@ -75,7 +77,7 @@ export class RemoteProber implements RemoteVersions {
     this.#stopped = true;
     this.#unfollow();
     this.#options.slices.stop();
-    if (this.#timer !== null) clearInterval(this.#timer);
+    clearTimeout(this.#timer);
   }
 
   list(): readonly RemoteVersion[] {
@@ -89,6 +91,8 @@ export class RemoteProber implements RemoteVersions {
       return;
     }
     this.#running = true;
+    clearTimeout(this.#timer);
+    let reasons: string[] = [];
     do {
       this.#again = false;
       try {
@@ -96,12 +100,26 @@ export class RemoteProber implements RemoteVersions {
         if (remotes.length > 0) this.#options.slices.start();
         const names = new Set(remotes.map(({ name }) => name));
         for (const name of this.#known.keys()) if (!names.has(name) && this.#known.delete(name)) this.generation++;
-        await Promise.all(remotes.map((remote) => this.#probeService(remote)));
+        reasons = await Promise.all(remotes.map((remote) => this.#probeService(remote)));
       } catch (err) {
         this.#options.onError?.(err);
       }
     } while (this.#again && !this.#stopped);
     this.#running = false;
+    if (!this.#stopped) this.#planRound(reasons.includes(FAILED_CHECK));
+  }
+
+  #onChange(): void {
+    this.#retryMs = FIRST_RETRY_MS;
+    void this.round();
+  }
+
+  /** No object changes when a server begins to listen, so a failed check is repeated with a backoff, as in Kubernetes. */
+  #planRound(hasFailed: boolean): void {
+    const roundMs = this.#options.roundMs ?? ROUND_MS;
+    const delayMs = hasFailed ? Math.min(this.#retryMs, roundMs) : roundMs;
+    this.#retryMs = hasFailed ? 2 * delayMs : FIRST_RETRY_MS;
+    this.#timer = setTimeout(() => void this.round(), delayMs).unref();
   }
 
   /** Whether the slice belongs to a server that is simulated or unavailable. One that answers is left to the timer. */
@@ -115,9 +133,10 @@ export class RemoteProber implements RemoteVersions {
       .some(({ group, version }) => !services.remote(group, version)?.available);
   }
 
-  async #probeService(remote: RemoteService): Promise<void> {
+  /** @returns the reason of the server's condition */
+  async #probeService(remote: RemoteService): Promise<string> {
     const { available, reason, message, served } = await this.#probe(remote);
-    if (this.#stopped) return;
+    if (this.#stopped) return reason;
     await this.#options.services.setAvailable(remote.name, available, reason, message);
     const old = this.#known.get(remote.name);
     const version: RemoteVersion = {
@@ -126,9 +145,10 @@ export class RemoteProber implements RemoteVersions {
       stale: !available,
       ...(served ?? { resources: old?.resources ?? [] }),
     };
-    if (JSON.stringify(old) === JSON.stringify(version)) return;
+    if (JSON.stringify(old) === JSON.stringify(version)) return reason;
     this.#known.set(remote.name, version);
     this.generation++;
+    return reason;
   }
 
   async #probe(remote: RemoteService): Promise<Finding> {
@@ -148,7 +168,7 @@ export class RemoteProber implements RemoteVersions {
     } catch (err) {
       if (!(err instanceof ApiError)) {
         const why = `failing or missing response from https://${name}.${namespace}.svc:${port}${path}`;
-        return failed('FailedDiscoveryCheck', `${why}: ${(err as Error).message}`);
+        return failed(FAILED_CHECK, `${why}: ${(err as Error).message}`);
       }
       if (err.code === 404)
         return failed('ServiceNotFound', `service/${name} in ${JSON.stringify(namespace)} is not present`);
