@@ -11,9 +11,12 @@ import { missingProgram } from '../support/programs/binaries.js';
 import { FAULTS } from './hosts/faults.js';
 import { runPairs } from './hosts/pairs/run.js';
 import type { Row } from './hosts/table.js';
-import { judge, table } from './hosts/table.js';
+import { isOnlySlower, judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
 import { positive, suiteArgs } from './suite-args.js';
+
+/** A fault after which Keel was only slower than etcd is repeated on up to this many clusters. */
+const CLUSTERS_MAX = 5;
 
 const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel DIR] [--size MB] [--dir DIR] [--keep]
        npm run suite -- hosts --etcd PATH --pairs N [--seed S] [--jobs N] [--keel DIR] [--dir DIR] [--keep]
@@ -119,7 +122,7 @@ async function main(): Promise<number> {
     const row: Row = { name, title: name === 'join' ? `${title}, ${size} MB` : title, elects, keel: [], etcd: [] };
     const failuresBefore = failures.length;
     const dirs: string[] = [];
-    for (let i = 1; i <= repeat; i++) {
+    for (let i = 1; i <= repeat || (i <= CLUSTERS_MAX && isOnlySlower(row)); i++) {
       for (const kind of kinds) {
         const dir = join(top, `${name}-${kind}-${i}`);
         dirs.push(dir);

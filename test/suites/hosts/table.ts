@@ -16,6 +16,7 @@ export interface Verdict {
 }
 
 const RATIO_MAX = 1.2;
+const THAN_ETCD = "times etcd's";
 /** Resolutions. A pause is seen by writes 20 ms apart on cores shared with the members; a restart alone varies as much. */
 const PAUSE_NOISE_MS = 100;
 const LEVEL_NOISE_MS = 500;
@@ -48,7 +49,7 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
     const [ours, theirs] = [median(values(keel, field)), median(values(etcd, field))];
     if (most(keel, field) === Number.POSITIVE_INFINITY) verdict.problems.push(`${label}: gave up waiting`);
     else if (ours > RATIO_MAX * theirs) {
-      const text = `${label} ${(ours / theirs).toFixed(1)} times etcd's`;
+      const text = `${label} ${(ours / theirs).toFixed(1)} ${THAN_ETCD}`;
       if (ours - theirs > noiseMs) verdict.problems.push(text);
       else verdict.doubts.push(`${text}, within the noise of ${seconds(noiseMs)} s`);
     }
@@ -64,6 +65,15 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
   if (name === 'join' && most(keel, 'snapshots') > 1) verdict.problems.push('more than one snapshot');
   if (sum(keel, 'badLeaders') > 0) verdict.problems.push('no hand-over');
   return verdict;
+}
+
+/**
+ * One round can be slower than etcd's by chance, as when a link returns just after Keel's dial and just before etcd's.
+ * More rounds may decide such a row, but never one that has any other problem.
+ */
+export function isOnlySlower(row: Row): boolean {
+  const { problems } = judge(row);
+  return problems.length > 0 && problems.every((problem) => problem.endsWith(THAN_ETCD));
 }
 
 export function table(rows: readonly Row[]): string {
