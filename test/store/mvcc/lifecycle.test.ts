@@ -283,3 +283,14 @@ describe('the options of a store', () => {
     expect(answersOf(subject, (cb) => subject.store.rangeLater(range(ALL), cb))).toEqual([[null, 'no-memory']]);
   });
 });
+
+it('begins no checkpoint after a snapshot until the lessor has taken the leases of the new keys', () => {
+  const subject = storeAfter('a');
+  const restored = vi.fn();
+  subject.store.restore(storeAfter('a b').snapshot(subject.loop), restored);
+  subject.loop.run();
+  expect(restored).toHaveBeenCalledWith(null);
+  expect(subject.store.checkpoint()).toBeNull();
+  subject.store.attachments();
+  expect(subject.store.checkpoint()).not.toBeNull();
+});
