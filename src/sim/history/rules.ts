@@ -6,6 +6,7 @@ export const PROMISES = {
   'I4 same command': 'Every member applies the same entry at each index.',
   'I4 same state': "After each entry, a member has the state that etcd's rules give.",
   'I9 applied index': 'A member applies each committed entry once, in order.',
+  'I11 attached keys': 'After a restart or a snapshot, each key is attached to the lease that the log gives.',
   'I11 equal hashes': 'Members have equal hashes at equal revisions.',
   'I11 false alarm': 'No intact member gets a CORRUPT alarm.',
   'I11 keys': 'Every member ends with the keys that the log gives.',

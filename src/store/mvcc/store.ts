@@ -106,8 +106,6 @@ export class MvccStore {
   #closed = false;
   /** Reads that wait for new content or for the open transaction. It is null while the store is readable. */
   #waitingReads: (() => void)[] | null = null;
-  /** From a restore until `attachments`, the lessor knows the leases of the replaced keys, and a checkpoint would store those. */
-  #hasOldLeases = false;
 
   /** Called by openMvcc only. */
   constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseAttachments | null) {
@@ -183,7 +181,6 @@ export class MvccStore {
   attachments(): Attachments {
     const attachments = this.#attachments;
     this.#attachments = new Map();
-    this.#hasOldLeases = false;
     this.#space.leases = this.#leases;
     return attachments;
   }
@@ -283,7 +280,9 @@ export class MvccStore {
   checkpoint(): CheckpointWalk | null {
     const space = this.#space;
     const isBusy = this.#waitingReads !== null || this.#walks > 0 || this.#compactor.pending;
-    if (this.#closed || isBusy || this.#hasOldLeases) return null;
+    if (this.#closed || isBusy) return null;
+    // A checkpoint stores the lease of each key, which the lessor does not know until it has taken the attachments.
+    if (space.leases !== this.#leases) return null;
     this.#walks++;
     this.#rowsSinceWalk = 0;
     // Keep the tombstones above this revision from now on: a restart may find the new checkpoint before `checkpointed` is called.
@@ -561,7 +560,6 @@ export class MvccStore {
       const before = this.#compactor;
       this.#space = loaded.space;
       this.#attachments = loaded.attachments;
-      this.#hasOldLeases = this.#leases !== null;
       this.#newRows = loaded.rows;
       this.#compactor = this.#newCompactor();
       before.moveTo(this.#compactor);

@@ -5,6 +5,7 @@ import type { Member } from '../../../store/server/index.js';
 import type { SimNode } from '../../env/node.js';
 import type { Subject, Violation } from '../../history/index.js';
 import type { Rule } from '../../history/rules.js';
+import { wrongAttachment } from './attached-keys.js';
 import { authText } from './auth-model.js';
 import { requestOf } from './commands.js';
 import { Configurations, configurationText, peerUrlsText } from './configurations.js';
@@ -26,6 +27,7 @@ const ENTRIES_SHOWN_MAX = 5;
  *   I2, I3  the logs match, and a leader has all entries committed before its term (log-watch.ts)
  *   I4  the same command at the same index, and the same revision after it, on all members and over restarts
  *   I9  the applied index is dense in each process; the state after a restart or snapshot is one that the cluster had
+ *   I11 after a restart or snapshot, each key is attached to the lease that it has in the model
  *   I13 auth is on or off, and has the revision, as in the model; entries that the model refuses change no revision
  *   I14 the same members at the same index, in the members' table and in raft; one change at a time
  *   I22 no request is in the log twice
@@ -97,6 +99,7 @@ export class Oracle {
     this.installing.delete(name);
     let applied = member.status().raftAppliedIndex;
     this.#stateIs(name, 'opened its data directory', applied, member);
+    this.#attachmentsAre(name, 'opened its data directory', member);
     this.#configurationIs(name, 'opened its data directory', applied, member);
 
     const { raft, applier, installer, leadership } = member.inside;
@@ -138,6 +141,7 @@ export class Oracle {
         if (index < applied) this.report('I9 applied index', `${name} fell from ${applied} to ${index} by a snapshot`);
         applied = index;
         this.#stateIs(name, 'installed a snapshot', applied, member);
+        this.#attachmentsAre(name, 'installed a snapshot', member);
         // Raft gets the new configuration a moment later.
         this.#membersAre(name, 'installed a snapshot', applied, member);
         done(null);
@@ -297,6 +301,13 @@ export class Oracle {
       if (found !== right)
         this.report('I13 auth', `${name} ${when}: auth is ${found} at index ${index}, not ${right}`, entries);
     }
+  }
+
+  #attachmentsAre(name: string, when: string, member: Member): void {
+    const wrong = wrongAttachment(member, this.model.log);
+    if (wrong === null) return;
+    const message = `${name} ${when}, and has a key with a wrong lease at revision ${member.revision}${wrong.difference}`;
+    this.report('I11 attached keys', message, [], [{ key: wrong.key }]);
   }
 
   /** I11 for the keys, at any time: HashKV depends on revision and compact revision alone. */

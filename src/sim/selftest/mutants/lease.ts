@@ -41,4 +41,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       { file: 'store/lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' },
     ],
   },
+  {
+    name: 'lease-of-key-lost-in-checkpoint',
+    breaks: 'an index checkpoint lacks the leases of its keys, so that they outlive their leases after a restart',
+    settings: focus(['crash-all'], { members: 1, leaseHolders: 8 }),
+    edits: [{ file: 'store/mvcc/keys/checkpoint.js', from: 'leases.leaseOf(leaf.key(position))', to: '0n' }],
+  },
 ];
