@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
 import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf, usesClaim } from '../objects.js';
+import { awaitsReplacement } from './jobs.js';
 import type { Rule } from './rule.js';
 import { NOT_APPLICABLE, victimOf } from './rule.js';
 
@@ -24,8 +25,9 @@ function mayStay(dependent: KubeObject, history: History): boolean {
   return hadFault || !history.rests.some(hasBoth);
 }
 
-/** Whether the object is a claim or a volume that rightly outlasts its deletion. */
+/** Whether the object is a claim, a volume or a Job's pod that rightly outlasts its deletion. */
 function isInUse(object: KubeObject, history: History): boolean {
+  if (object.kind === 'Pod') return awaitsReplacement(object, history);
   if (object.kind === 'PersistentVolume') return history.withUid(object.spec.claimRef?.uid) !== undefined;
   return object.kind === 'PersistentVolumeClaim' && history.all('Pod').some((pod) => usesClaim(pod, object));
 }
@@ -82,7 +84,7 @@ export const DELETION_RULES: Rule[] = [
     },
   },
   {
-    says: 'Every deletion ends, except that of a claim or a volume in use',
+    says: 'Every deletion ends, except that of a claim or a volume in use, or of a pod that its Job still needs',
     upstream:
       'garbagecollector: removeFinalizer; namespace/deletion: finalizeNamespace; podgc: gc; volume/pvcprotection: podIsShutDown',
     atEnd: (object, history) =>

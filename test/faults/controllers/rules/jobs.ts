@@ -35,6 +35,20 @@ function successes(job: KubeObject, history: History): number {
   return new Set(pods.filter(({ status }) => status.phase === 'Succeeded').map(isIndexed(job) ? indexOf : uidOf)).size;
 }
 
+/**
+ * Whether the pod is the last failed one of its index, in a Job that may start no pod. Only its annotations count the failures of the
+ * index, so Kubernetes keeps it until it is replaced (job: canRemoveFinalizer and getPodsWithDelayedDeletionPerIndex).
+ */
+export function awaitsReplacement(pod: KubeObject, history: History): boolean {
+  const job = history.controllerOf(pod);
+  if (job?.spec.backoffLimitPerIndex === undefined || job.spec.parallelism > 0) return false;
+  if (isDeleting(job) || isFinished(job) || pod.status.phase === 'Succeeded') return false;
+  const kept = history
+    .ownedBy(job, 'Pod')
+    .filter((other) => hasFinalizer(other, TRACKING) && indexOf(other) === indexOf(pod));
+  return kept.length === 1 && uidOf(kept[0]!) === uidOf(pod);
+}
+
 export const JOB_RULES: Rule[] = [
   {
     says: 'A Job counts each pod once',
