@@ -1,9 +1,14 @@
 import type { BigIntStats } from 'node:fs';
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { makeFolderDurably } from '../base/util/files/durable-file.js';
 import { dataDirOf } from './cluster-config.js';
 import { isListening } from './taken-ports.js';
+
+/** A start creates its run file, and then writes it. A reader waits this long for the content of an empty file. */
+const WRITE_WAIT_MS = 2000;
+const POLL_MS = 20;
 
 /** Address of a running `keel cluster up` for the other commands, in `<dataDir>/cluster.run.json`. */
 export interface RunFile {
@@ -74,14 +79,17 @@ export class OwnRunFile {
   /** @throws Error if a cluster is running in the directory */
   static async create(dataDir: string, run: RunFile): Promise<OwnRunFile> {
     makeFolderDurably(dataDir);
+    const path = runFilePath(dataDir);
     for (;;) {
       try {
-        return new OwnRunFile(runFilePath(dataDir), { ...run, directoryId: idAt(dataDir) });
+        return new OwnRunFile(path, { ...run, directoryId: idAt(dataDir) });
       } catch (err) {
         if ((err as NodeJS.ErrnoException).code !== 'EEXIST') throw err;
       }
+      const found = textAt(path);
       await mustNotRun(dataDir);
-      rmSync(runFilePath(dataDir), { force: true });
+      // Another start may have replaced the stale file in the meantime.
+      if (textAt(path) === found) rmSync(path, { force: true });
     }
   }
 
@@ -134,7 +142,7 @@ export class OwnRunFile {
 export async function readRunFile(dataDir: string): Promise<RunFile | null> {
   const path = runFilePath(dataDir);
   try {
-    const run = JSON.parse(readFileSync(path, 'utf8')) as RunFile;
+    const run = JSON.parse(await readWhenWritten(path)) as RunFile;
     return !isCopy(run, dataDir) && (await isListening('127.0.0.1', run.port)) ? run : null;
   } catch (err) {
     const { code, message } = err as NodeJS.ErrnoException;
@@ -146,16 +154,29 @@ export async function readRunFile(dataDir: string): Promise<RunFile | null> {
   }
 }
 
+async function readWhenWritten(path: string): Promise<string> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const text = readFileSync(path, 'utf8');
+    if (text !== '' || waitedMs >= WRITE_WAIT_MS) return text;
+    await sleep(POLL_MS);
+  }
+}
+
+/** @returns the content of a file, or null if it cannot be read */
+function textAt(path: string): string | null {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return null;
+  }
+}
+
 function isCopy(run: RunFile, dataDir: string): boolean {
   if (run.directoryId !== undefined) return run.directoryId !== idAt(dataDir);
   if (run.file === undefined) return false;
   // A run file of 0.9.0 has no inode. It is a copy if the cluster was started in another directory, which still has its run file.
   const original = dataDirOf(run.file).dataDir;
-  try {
-    return idAt(original) !== idAt(dataDir) && readFileSync(runFilePath(original), 'utf8').includes(run.token);
-  } catch {
-    return false;
-  }
+  return idAt(original) !== idAt(dataDir) && (textAt(runFilePath(original))?.includes(run.token) ?? false);
 }
 
 const idOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
