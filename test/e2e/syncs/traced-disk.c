@@ -152,9 +152,11 @@ static bool is_to_fail(const char *path) {
 
 static void *finish_sync(void *argument) {
   Sync *sync = argument;
-  if (is_held(sync->path)) record(sync->thread, "held", sync->path, "");
-  do usleep(SYNC_MICROSECONDS);
-  while (is_held(sync->path));
+  usleep(SYNC_MICROSECONDS);
+  if (is_held(sync->path)) {
+    record(sync->thread, "held", sync->path, "");
+    while (is_held(sync->path)) usleep(SYNC_MICROSECONDS);
+  }
   record(sync->thread, sync->fails ? "failed" : "synced", sync->path, "");
   ioctl(calls, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = sync->id, .error = sync->fails ? -EIO : 0});
   free(sync);
