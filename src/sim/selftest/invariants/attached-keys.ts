@@ -1,7 +1,7 @@
 import type { Member } from '../../../store/server/index.js';
-import type { Kv, LogRevision } from '../../history/index.js';
-import { applyEvents } from '../../history/model.js';
+import type { LogRevision } from '../../history/index.js';
 import { contrast, quote } from '../../history/words.js';
+import { keysAt } from './replica-model.js';
 
 const NO_LEASE = '0';
 
@@ -14,8 +14,7 @@ export function wrongAttachment(
   log: readonly LogRevision[],
 ): { key: string; difference: string } | null {
   const { lessor } = member.inside;
-  const kvs = new Map<string, Kv>();
-  for (const entry of log) if (entry.revision <= member.revision) applyEvents(kvs, entry.events);
+  const kvs = keysAt(log, member.revision);
   const attachedKeys = lessor.list().flatMap((id) => lessor.keysOf(id));
   for (const key of [...kvs.keys(), ...attachedKeys]) {
     const expected = kvs.get(key)?.lease ?? NO_LEASE;

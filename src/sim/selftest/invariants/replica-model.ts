@@ -94,6 +94,13 @@ export class ReplicaModel {
   }
 }
 
+/** Returns the keys that a model's log gives at a revision. */
+export function keysAt(log: readonly LogRevision[], revision: number): Map<string, Kv> {
+  const kvs = new Map<string, Kv>();
+  for (const entry of log) if (entry.revision <= revision) applyEvents(kvs, entry.events);
+  return kvs;
+}
+
 function puts(op: SimpleOp | TxnOp): boolean {
   return op.kind === 'txn' ? [...op.success, ...op.failure].some(puts) : op.kind === 'put';
 }

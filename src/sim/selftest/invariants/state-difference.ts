@@ -1,9 +1,10 @@
 import { makeRangeRequest } from '../../../base/wire/index.js';
 import type { Member } from '../../../store/server/index.js';
 import type { Kv, LogRevision, Subject } from '../../history/index.js';
-import { applyEvents, sameKv } from '../../history/model.js';
+import { sameKv } from '../../history/model.js';
 import { contrast, kvText, quote } from '../../history/words.js';
 import { kvOf } from '../workload/requests.js';
+import { keysAt } from './replica-model.js';
 
 /** Contrasts a member's revision with the right one, together with the first key in which their states differ. */
 export function stateDifference(
@@ -11,8 +12,7 @@ export function stateDifference(
   log: readonly LogRevision[],
   revision: number,
 ): { difference: string; subjects: Subject[] } {
-  const expected = new Map<string, Kv>();
-  for (const entry of log) if (entry.revision <= revision) applyEvents(expected, entry.events);
+  const expected = keysAt(log, revision);
   const seen = keysOf(member) ?? expected;
   const key = [...expected.keys(), ...seen.keys()].find(
     (one) => !sameKv(expected.get(one) ?? null, seen.get(one) ?? null),

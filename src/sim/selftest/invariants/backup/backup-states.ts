@@ -1,8 +1,8 @@
 import type { Catalog, Target } from '../../../../store/server/backup/index.js';
 import type { Kv } from '../../../history/index.js';
-import { applyEvents } from '../../../history/index.js';
 import { sameKv } from '../../../history/model.js';
 import type { Oracle } from '../oracle.js';
+import { keysAt } from '../replica-model.js';
 import type { Exported } from './backup-export.js';
 
 /** The model after one entry. */
@@ -78,8 +78,7 @@ export class BackupStates {
   }
 
   #wrongKeys(found: readonly Kv[], revision: number): string | null {
-    const kvs = new Map<string, Kv>();
-    for (const entry of this.#oracle.model.log) if (entry.revision <= revision) applyEvents(kvs, entry.events);
+    const kvs = keysAt(this.#oracle.model.log, revision);
     const right = [...kvs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
     for (let i = 0; i < Math.max(found.length, right.length); i++) {
       if (sameKv(found[i] ?? null, right[i] ?? null)) continue;
