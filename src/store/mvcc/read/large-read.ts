@@ -9,7 +9,7 @@ import { RowSource, WAIT } from './row-source.js';
 import type { SmallReads } from './single-key.js';
 
 /** A plan of at most this size needs no reservation, since it is no larger than the objects of its call. */
-const FREE_PLAN_BYTES = 2 << 10;
+export const FREE_PLAN_BYTES = 2 << 10;
 /** Number of long plans that can be built at the same time while memory is short. */
 const PLANNERS_MAX = 8;
 /** A response of at most this many full chunks, such as a page, does not queue behind longer responses. */

@@ -89,6 +89,7 @@ export class RangePlan {
   #wanted: number;
   /** Total stored size of the keys that have passed the filters, plus ROW_BYTES for each. */
   #passedBytes = 0;
+  #largestStoredBytes = 0;
   #rows = new RowList();
   /** Holds the rows until they are sorted. It is null if the rows are already in the order of the response. */
   #ranking: Ranking | null = null;
@@ -139,6 +140,11 @@ export class RangePlan {
   get memoryBytes(): number {
     if (this.#ranking === null) return this.#rows.memoryBytes;
     return this.#ranking.memoryBytes + (this.isByValue ? this.rows.length * VALUE_ORDER_ROW_BYTES : 0);
+  }
+
+  /** Upper bound of the one value that a pending sort by value holds between its turns. */
+  get pivotBytes(): number {
+    return this.isByValue && this.needsSort ? this.#largestStoredBytes : 0;
   }
 
   /** Walks one slice of the range from `from`, ignoring the filters. @returns up to `statesMax` states, and the next slice's first key */
@@ -221,6 +227,7 @@ export class RangePlan {
       if (!passesFilters(req, state)) continue;
       this.#pass(state.storedBytes);
       if (ranking !== null) {
+        this.#largestStoredBytes = Math.max(this.#largestStoredBytes, state.storedBytes);
         const sortKey = signOf(req) * sortKeyOf(req, state, this.#passed);
         if (ranking.admits(sortKey)) ranking.add(this.#rowOf(state), sortKey);
       } else if (this.more) {

@@ -6,7 +6,7 @@ import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../type
 import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './chunk.js';
 import { KeysOnlyRows } from './keys-only.js';
 import type { ReadOwner } from './large-read.js';
-import { LargeRead } from './large-read.js';
+import { FREE_PLAN_BYTES, LargeRead } from './large-read.js';
 import { RangePlan } from './plan.js';
 import type { Reading, ReadingResult, Replaced, Revisions } from './reading.js';
 import { planBranch } from './reading.js';
@@ -79,10 +79,12 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return this.#isSmall || this.#maybeReserveFor(plans) ? plans : null;
   }
 
-  /** A sort holds its memory for long, so it counts as bulk. */
+  /** A sort holds its memory for long, so it counts as bulk. The ranges are sorted one at a time, so only the largest pivot counts. */
   #maybeReserveFor(plans: readonly RangePlan[], sliceBytes = 0): boolean {
     const isBulk = plans.some(({ needsSort }) => needsSort);
-    return this.maybeReserve(this.#memoryOf(plans) + sliceBytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
+    const pivotBytes = plans.reduce((largest, plan) => Math.max(largest, plan.pivotBytes), 0);
+    const bytes = this.#memoryOf(plans) + pivotBytes + sliceBytes;
+    return this.maybeReserve(bytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
   }
 
   /** Counts the bytes that the plans take. The rows count too if the caller does not stream, since it then gets them all at once. */
@@ -91,7 +93,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;
   }
 
-  /** Adds the next slice to one of the plans. @returns false if there is no memory to hold the slice while its rows are fetched */
+  /** Adds the next slice to one of the plans. @returns false if there is no memory for the slice, or for the pivot of its sort */
   *#maybeWalk(plan: RangePlan, plans: readonly RangePlan[]): ReadTask<boolean> {
     const states = plan.nextSlice();
     plan.reportTo(this.caller.meter);
@@ -99,6 +101,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     if (lacking.length > 0 && !this.#maybeReserveFor(plans, sumOf(states, memoryOfState))) return false;
     yield* this.source.fetchEach(lacking, (row, state) => state.learnFrom(row));
     plan.add(states);
+    if (plan.pivotBytes > FREE_PLAN_BYTES && !this.#maybeReserveFor(plans)) return false;
     yield* plan.trim(this.source);
     return true;
   }
