@@ -116,7 +116,13 @@ const SUITES = [
     name: 'differential',
     about: 'random requests and workloads beside etcd 3.7',
     tools: 'etcd-3.7',
-    steps: [suite('differential'), suite('workloads --runs 50'), suite('workloads --seed 64702638 --runs 1')],
+    steps: [
+      suite('differential'),
+      suite('workloads --runs 50'),
+      suite('workloads --seed 215242523 --runs 1'),
+      suite('workloads --seed 64702638 --runs 1'),
+      suite('workloads --file test/suites/guarded-delete.json'),
+    ],
   },
   {
     name: 'etcd',

@@ -23,6 +23,13 @@ const KNOWN_FAILURES: readonly Entry[] = [
     release: '0.10.0',
   },
   {
+    input: 'workloads --file test/suites/guarded-delete.json',
+    shows: /^unserved: .*the write does not fit/,
+    reason:
+      'under a budget of 128 MiB, Keel rejects a transaction with a condition if either branch deletes 220,000 keys, even if the other branch would run',
+    release: '0.12.0',
+  },
+  {
     input: 'hand-overs --from 613511216 --seeds 1',
     shows: /slower/,
     reason: 'the writes fill uplinks of 256 kbit/s unnoticed, and a leadership transfer makes the clients slower',

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { poolsOf } from '../../../src/base/memory/index.js';
 import {
+  Compare,
   DeleteRangeRequest,
   encodePutRequest,
   makePutRequest,
@@ -19,6 +20,9 @@ import { NO_DEADLINE, Serving } from './requests/members-support.js';
 
 const BUDGET = 2_000_000;
 const POOLS = poolsOf({ memoryBudget: BUDGET });
+
+/** This holds as long as the key does not exist. */
+const GUARD = Compare.make({ key: 'guard' });
 
 const memberOf = (node: SimNode) => node.member as Member;
 const raftOf = (node: SimNode) => memberOf(node).inside.raft;
@@ -177,7 +181,7 @@ describe('a member with a memory budget', () => {
     };
     const putInTxn = (i: number, lease: bigint): string => {
       const inner = TxnRequest.make({ success: [makeRequestOp(OpKind.PUT, request(i, lease))] });
-      const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.TXN, inner)] });
+      const txn = TxnRequest.make({ compare: [GUARD], failure: [makeRequestOp(OpKind.TXN, inner)] });
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
     const full = Math.ceil((1.5 * POOLS.burst) / 4160);
@@ -196,13 +200,45 @@ describe('a member with a memory budget', () => {
       return cluster.call(cluster.lead, (member, done) => member.deleteRange(request, bytes, NO_DEADLINE, done));
     };
     const all = DeleteRangeRequest.make({ key: '\0', rangeEnd: '\0' });
-    const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.DELETE_RANGE, all)] });
+    const txn = TxnRequest.make({ compare: [GUARD], failure: [makeRequestOp(OpKind.DELETE_RANGE, all)] });
     const inTxn = () =>
       cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     expect([remove('k', 'l'), inTxn()]).toEqual(['ERR_WRITE_TOO_LARGE', 'ERR_WRITE_TOO_LARGE']);
     const { mvcc } = memberOf(cluster.lead).inside;
     expect(mvcc.measureKeys('k', 'l')).toEqual({ count: 700, bytes: 70_000 });
     expect([remove('k', 'k4'), inTxn(), remove('k', 'l'), mvcc.keyCount]).toEqual(['ok', 'ok', 'ok', 0]);
+  });
+
+  test('ignores the failure branch of a transaction without conditions, which cannot run', () => {
+    const cluster = new Cluster({ maxRequestBytes: 10_000 }, 1);
+    const send = (txn: TxnRequest): string =>
+      cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
+    const put = (key: string, fields: Partial<PutRequest>) =>
+      makeRequestOp(OpKind.PUT, PutRequest.make({ key, ...fields }));
+    cluster.fill(30, 9000);
+    cluster.call(cluster.lead, (member, done) => member.leaseGrant({ id: 1n, ttl: 600 }, NO_DEADLINE, done));
+    const keysOfFullLease = Math.ceil((1.5 * POOLS.burst) / 4160);
+    for (let i = 0; i < keysOfFullLease; i++) {
+      expect(send(TxnRequest.make({ success: [put(`l${i}`.padEnd(1000, '-'), { lease: 1n })] }))).toBe('ok');
+    }
+    cluster.fill(700, 1, 100);
+    const { mvcc } = memberOf(cluster.lead).inside;
+    const { keyCount } = mvcc;
+
+    const branches = [
+      [makeRequestOp(OpKind.DELETE_RANGE, DeleteRangeRequest.make({ key: '\0', rangeEnd: '\0' }))],
+      Array.from({ length: 30 }, (_, i) => put(`k${i}`, { ignoreValue: true })),
+      [put('further', { lease: 1n })],
+    ];
+    for (const tooLarge of branches) {
+      expect(send(TxnRequest.make({ success: tooLarge }))).toMatch(/TOO_LARGE/);
+      const unconditional = TxnRequest.make({ failure: tooLarge });
+      expect(send(unconditional)).toBe('ok');
+      expect(send(TxnRequest.make({ compare: [GUARD], success: [makeRequestOp(OpKind.TXN, unconditional)] }))).toBe(
+        'ok',
+      );
+    }
+    expect(mvcc.keyCount).toBe(keyCount);
   });
 
   test('warns once when its keys outgrow their pool, and goes on serving', () => {

@@ -54,9 +54,18 @@ export function leaseEndBytes({ key, lease }: PutRequest, leases: LeaseSizes): n
   return lease === 0n || leases.leaseOf(key) === lease ? 0 : tombstoneBytes(leases.measureKeys(lease));
 }
 
-/** Returns the largest `leaseEndBytes` of the puts in both branches. */
-export function txnLeaseEndBytes({ success, failure }: TxnRequest, leases: LeaseSizes): number {
-  return Math.max(branchLeaseEndBytes(success, leases), branchLeaseEndBytes(failure, leases));
+/**
+ * Returns the bytes of the more expensive branch that can run. A condition may change before the entry is applied, so it decides nothing
+ * here. A transaction without conditions always succeeds.
+ */
+function worstBranchBytes(txn: TxnRequest, bytesOf: (ops: readonly RequestOp[]) => number): number {
+  const successBytes = bytesOf(txn.success);
+  return txn.compare.length === 0 ? successBytes : Math.max(successBytes, bytesOf(txn.failure));
+}
+
+/** Returns the largest `leaseEndBytes` of the puts that can run. */
+export function txnLeaseEndBytes(txn: TxnRequest, leases: LeaseSizes): number {
+  return worstBranchBytes(txn, (ops) => branchLeaseEndBytes(ops, leases));
 }
 
 function branchLeaseEndBytes(ops: readonly RequestOp[], leases: LeaseSizes): number {
@@ -68,9 +77,9 @@ function branchLeaseEndBytes(ops: readonly RequestOp[], leases: LeaseSizes): num
   return bytes;
 }
 
-/** Counts the deletes, and the values that puts with ignore_value write again, in the more expensive branch. */
-export function txnBytes({ success, failure }: TxnRequest, store: StoredSizes): number {
-  return Math.max(branchBytes(success, store), branchBytes(failure, store));
+/** Counts the deletes, and the values that puts with ignore_value write again. */
+export function txnBytes(txn: TxnRequest, store: StoredSizes): number {
+  return worstBranchBytes(txn, (ops) => branchBytes(ops, store));
 }
 
 function branchBytes(ops: readonly RequestOp[], store: StoredSizes): number {
