@@ -2,6 +2,7 @@
  * Failures that are understood, and with which a suite passes. A lost or wrong write is never one of them. Those of etcd's own tests
  * are in etcd/known.ts.
  */
+import type { Workload } from '../support/workloads/workload.js';
 
 export interface KnownFailure {
   /** What fails: the arguments of the suite, or the name of a test. */
@@ -14,10 +15,12 @@ export interface KnownFailure {
 /** `shows` is a part of the finding, so that another failure on the same input still fails the suite. */
 type Entry = KnownFailure & { readonly shows: RegExp };
 
+const OVERSIZED_LEASE = 'workloads --seed 64702638 --runs 1';
+
 const KNOWN_FAILURES: readonly Entry[] = [
   {
-    input: 'workloads --seed 64702638 --runs 1',
-    shows: /^unserved: .*memory budget/,
+    input: OVERSIZED_LEASE,
+    shows: /^unserved: .*the end of this lease would not fit/,
     reason:
       'under a budget of 256 MiB, Keel rejects puts before a lease has 220,000 keys, since it reserves memory for the end of the lease',
     release: '0.10.0',
@@ -67,6 +70,17 @@ export const BEYOND_A_PROCESS_NODE: readonly KnownFailure[] = Object.entries({
 /** The release check copies these lines into the part's record. */
 export function reportKnown({ input, reason, release }: KnownFailure): void {
   process.stdout.write(`known failure: ${input} | ${reason} | seen in ${release}\n`);
+}
+
+/**
+ * Returns the input under which a workload's findings are looked up. New seeds also draw leases beyond the limit in
+ * docs/store/operations.md, and all those workloads count as one input.
+ */
+export function inputOfWorkload({ budgetMiB, store }: Pick<Workload, 'budgetMiB' | 'store'>, replay: string): string {
+  const leaseEndBytes = (store.leasedKeys / store.leases) * (4 * store.keyBytes + 160);
+  // The manual promises a lease at least 145,000 keys of 50 bytes with 256 MiB, of which 56 MiB are the member's own.
+  const allowedBytes = (145_000 * (4 * 50 + 160) * (budgetMiB - 56)) / (256 - 56);
+  return budgetMiB > 0 && leaseEndBytes > allowedBytes ? OVERSIZED_LEASE : `workloads ${replay}`;
 }
 
 /** Reports a finding if it is known for this input. @returns whether it is known */

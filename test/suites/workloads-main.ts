@@ -10,7 +10,7 @@ import type { Finding } from '../support/workloads/judge.js';
 import type { Server, StepResult } from '../support/workloads/stage.js';
 import type { Workload } from '../support/workloads/workload.js';
 import { describeAction } from '../support/workloads/workload.js';
-import { maybeReportKnown } from './known-failures.js';
+import { inputOfWorkload, maybeReportKnown } from './known-failures.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside SERVER] [--keel SERVER] [--no-costs] [--verbose]
@@ -130,7 +130,8 @@ async function main({ workloads, options, servers, isVerbose, onlyPrints }: Retu
       sayStep(workload, finding.step);
     }
     if (findings.length > 0) say(`  replay: npm run suite -- workloads ${replay} ${servers}`);
-    const isKnown = ({ kind, text }: Finding): boolean => maybeReportKnown(`workloads ${replay}`, `${kind}: ${text}`);
+    const input = inputOfWorkload(workload, replay);
+    const isKnown = ({ kind, text }: Finding): boolean => maybeReportKnown(input, `${kind}: ${text}`);
     all.push(...findings.filter((finding) => !isKnown(finding)));
   }
   const outcomes = all.filter(isOutcome).length;
