@@ -67,3 +67,12 @@ test('a ReplicaSet that loses its owner while its foreground deletion is under w
   ];
   await expectRulesKept('Deployment', { replicas: 1 }, { steps, slowMethod: 'DELETE' });
 });
+
+test('a Job that fails while its informer lags counts the pod that has made it fail', async () => {
+  const steps = [
+    step(2000, { does: 'strike a pod', pod: 0, fate: 'fails' }, { does: 'lag', informer: 'pods', forMs: 20_000 }),
+    step(5, { does: 'pause or resume' }),
+  ];
+  const spec = { parallelism: 1, completions: 2, completionMode: 'Indexed', backoffLimit: 0, backoffLimitPerIndex: 1 };
+  await expectRulesKept('Job', spec, { steps, latencyMs: 300 });
+});

@@ -84,7 +84,8 @@ export class JobSync {
     const outcome = decide(job, sum, active, now);
     if (outcome !== null) {
       await this.#stopPods(job, outcome, pods);
-      if (fulfilled) sum = tally(job, pods, outcome.type);
+      // The outcome is final, so the write that records it must list every failed pod. Later, such a pod may succeed or vanish.
+      sum = tally(job, pods, { failsUnfinished: fulfilled && outcome.type === 'Failed' });
     }
     const { create = [], remove = [] } = outcome === null && fulfilled ? this.#plan(job, sum, pods, failures) : {};
     const { created, error } = await this.#control.change(job, create, remove, (pod) => this.release(pod));

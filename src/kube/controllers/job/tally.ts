@@ -68,8 +68,13 @@ export function failureAnnotations(job: Job, replaced: Pod | undefined): Record<
   return { [INDEX_FAILURES]: String(failures), ...(ignored > 0 && { [INDEX_IGNORED_FAILURES]: String(ignored) }) };
 }
 
-/** @param ending how the Job ends, if that is decided. A Job that fails counts its unfinished pods as failed. */
-export function tally(job: Job, pods: readonly Pod[], ending?: 'Complete' | 'Failed'): Tally {
+interface Ending {
+  /** Whether the pods that have not finished count as failed. */
+  readonly failsUnfinished: boolean;
+}
+
+/** @param ending is given once the Job's outcome is decided. From then on, no pod awaits a replacement. */
+export function tally(job: Job, pods: readonly Pod[], ending?: Ending): Tally {
   const { status } = job;
   const indexed = isIndexed(job);
   const tracked = new Map(pods.filter(isTracked).map((pod) => [pod.metadata.uid ?? '', pod]));
@@ -90,7 +95,7 @@ export function tally(job: Job, pods: readonly Pod[], ending?: 'Complete' | 'Fai
   let unlistedFailures = 0;
   for (const [uid, pod] of tracked) {
     const hasSucceeded = podPhase(pod) === 'Succeeded';
-    if (!hasSucceeded && !hasFailed(job, pod) && !known.has(uid) && ending !== 'Failed') continue;
+    if (!hasSucceeded && !hasFailed(job, pod) && !known.has(uid) && !ending?.failsUnfinished) continue;
     const isKept = unreplaced.get(indexOf(pod)) === pod;
     if (!isKept) release.push(pod);
     if (known.has(uid) || (indexed && !hasValidIndex(job, pod))) continue;
