@@ -141,6 +141,8 @@ export class Network {
         `address add ${peerAddress(host)}/24 dev eth0`,
         `address add ${clientAddress(host)}/24 dev eth1`,
         ...['lo', 'eth0', 'eth1'].map((device) => `link set ${device} up`),
+        // Some machines default to BBR, which throttles a connection for a moment every 10 s. That would look like a pause of the server.
+        `route replace ${peerAddress(0)}/24 dev eth0 congctl cubic`,
         // Fixed neighbours: behind a router, no failed ARP tells that a host is gone.
         ...HOSTS.map((other) => `neighbour add ${peerAddress(other)} lladdr ${mac(other)} dev eth0`),
       ],
