@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inputOfWorkload } from '../suites/known-failures.js';
+import { inputOfWorkload, maybeReportKnown } from '../suites/known-failures.js';
 
 function inputOf(budgetMiB: number, leases: number, leasedKeys: number): string {
   const store = { keys: 300_000, keyBytes: 50, valueBytes: 10, leases, leasedKeys, revisions: 0, changes: 0 };
@@ -15,4 +15,12 @@ test('a new workload shares the known failure of a lease only if its lease has m
     inputOf(0, 1, 300_000),
   ];
   expect(new Set(allowed)).toEqual(new Set(['workloads --seed 7 --runs 1']));
+});
+
+test('the slow start of a killed leader excuses neither a much slower start, nor another problem, nor another fault', () => {
+  const isKnown = (fault: string, problem: string) => maybeReportKnown(`hosts --only ${fault}`, problem);
+  for (const problem of ["level 15.0 times etcd's", "pause 2.0 times etcd's", '1 acknowledged writes lost']) {
+    expect(isKnown('leader-killed', problem)).toBe(false);
+  }
+  expect(isKnown('thin-log', "level 9.2 times etcd's")).toBe(false);
 });

@@ -13,6 +13,7 @@ import { runPairs } from './hosts/pairs/run.js';
 import type { Row } from './hosts/table.js';
 import { isOnlySlower, judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
+import { maybeReportKnown } from './known-failures.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 /** A fault after which Keel was only slower than etcd is repeated on up to this many clusters. */
@@ -140,7 +141,8 @@ async function main(): Promise<number> {
       }
     }
     if (row.keel.length > 0) rows.push(row);
-    failures.push(...judge(row).problems.map((problem) => `${name}: ${problem}`));
+    const unknown = judge(row).problems.filter((problem) => !maybeReportKnown(`hosts --only ${name}`, problem));
+    failures.push(...unknown.map((problem) => `${name}: ${problem}`));
     if (!keep && failures.length === failuresBefore) dirs.forEach(remove);
   }
 

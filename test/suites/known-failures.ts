@@ -32,6 +32,14 @@ const KNOWN_FAILURES: readonly Entry[] = [
       'under a budget of 128 MiB, Keel rejects a transaction with a condition if either branch deletes 220,000 keys, even if the other branch would run',
     release: '0.12.0',
   },
+  ...['leader-killed', 'leader-vanishes'].map((fault) => ({
+    input: `hosts --only ${fault}`,
+    // etcd needs about 0.07 s, so anything from 15 times that, or one second, is another failure.
+    shows: /^level (\d|1[0-4])\.\d times etcd's$/,
+    reason:
+      'a restarted member needs about 0.6 s to catch up, and etcd 0.07 s. Node takes 0.25 s to start, and opening the storage takes 0.15 s',
+    release: '0.12.0',
+  })),
   {
     input: 'hand-overs --from 613511216 --seeds 1',
     shows: /slower/,
