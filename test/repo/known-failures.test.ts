@@ -17,7 +17,7 @@ test('a new workload shares the known failure of a lease only if its lease has m
   expect(new Set(allowed)).toEqual(new Set(['workloads --seed 7 --runs 1']));
 });
 
-test('the slow start of a killed leader excuses neither a much slower start, nor another problem, nor another fault', () => {
+test('the known failure of a slow restart does not cover a much slower restart, another problem or another fault', () => {
   const isKnown = (fault: string, problem: string) => maybeReportKnown(`hosts --only ${fault}`, problem);
   for (const problem of ["level 15.0 times etcd's", "pause 2.0 times etcd's", '1 acknowledged writes lost']) {
     expect(isKnown('leader-killed', problem)).toBe(false);

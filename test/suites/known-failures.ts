@@ -34,7 +34,7 @@ const KNOWN_FAILURES: readonly Entry[] = [
   },
   ...['leader-killed', 'leader-vanishes'].map((fault) => ({
     input: `hosts --only ${fault}`,
-    // etcd needs about 0.07 s, so anything from 15 times that, or one second, is another failure.
+    // This matches ratios below 15, which is about one second. A slower restart still fails the suite.
     shows: /^level (\d|1[0-4])\.\d times etcd's$/,
     reason:
       'a restarted member needs about 0.6 s to catch up, and etcd 0.07 s. Node takes 0.25 s to start, and opening the storage takes 0.15 s',
