@@ -72,6 +72,7 @@ function directoriesBeside(file: string): string[] {
 export class OwnRunFile {
   readonly #path: string;
   readonly #fd: number;
+  readonly #token: string;
   readonly #configFile: string;
   /** The device and inode of the configuration file's directory. */
   readonly #projectId: string;
@@ -95,6 +96,7 @@ export class OwnRunFile {
 
   private constructor(path: string, run: RunFile) {
     this.#path = path;
+    this.#token = run.token;
     this.#configFile = run.file ?? '';
     this.#projectId = idAt(dirname(this.#configFile));
     this.#fd = openSync(path, 'wx', 0o600);
@@ -107,15 +109,20 @@ export class OwnRunFile {
     }
   }
 
-  /** Whether the file was deleted, or moved to where no command looks, as to the trash. It may move with its whole project. */
+  /**
+   * Whether the file was deleted, overwritten with that of another run, or moved to where no command looks, as to the trash. It may
+   * move with its whole project.
+   */
   get isLost(): boolean {
     try {
       if (fstatSync(this.#fd).nlink === 0) return true;
-      if (statSync(this.#path, { throwIfNoEntry: false }) && this.isInPlace) return false;
+      if (statSync(this.#path, { throwIfNoEntry: false }) && this.isInPlace) {
+        return (JSON.parse(readFileSync(this.#path, 'utf8')) as RunFile).token !== this.#token;
+      }
       if (idAt(dirname(this.#configFile)) !== this.#projectId) return false;
       return !directoriesBeside(this.#configFile).some((dataDir) => this.#isAt(runFilePath(dataDir)));
     } catch {
-      return false; // An I/O error does not show that the file is gone.
+      return false; // Neither an I/O error nor damaged content shows that the file is gone.
     }
   }
 

@@ -55,7 +55,7 @@ export class Supervisor {
   #stopping: Promise<void> | null = null;
   #ended!: (failed: boolean) => void;
   #failed = false;
-  /** Settles when the cluster has stopped: true if a member failed before it served, or the run file was deleted. */
+  /** Settles when the cluster has stopped: true if a member failed before it served, or the run file was lost. */
   readonly ended: Promise<boolean>;
 
   constructor(config: ClusterConfig, options: SupervisorOptions) {
@@ -150,7 +150,8 @@ export class Supervisor {
   /** Without the run file, no command could reach the cluster any more. */
   #stopIfLost(): void {
     if (this.#stopping !== null || !this.#runFile?.isLost) return;
-    this.#fail(`${runFilePath(this.#members.config.dataDir)} was deleted or moved away, so the cluster stops`);
+    const path = runFilePath(this.#members.config.dataDir);
+    this.#fail(`${path} was deleted, overwritten or moved away, so the cluster stops`);
   }
 
   #fail(reason: string): void {

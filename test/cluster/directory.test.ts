@@ -96,6 +96,25 @@ describe('a local cluster', needsSystem('linux'), () => {
     await expect.poll(() => pids.map(processState)).toEqual(['gone', 'gone']);
   });
 
+  test('stops when an old copy overwrites its run file, and can then be started again', async () => {
+    await using cluster = await LocalCluster.of(['a']);
+    const path = join(cluster.dir, 'data', 'cluster.run.json');
+    await cluster.ok('up -d');
+    const old = readFileSync(path);
+    await cluster.ok('stop');
+    const pids = await start(cluster, KEEL_PROGRAM);
+    const current = readFileSync(path);
+    writeFileSync(path, old);
+    try {
+      await expect.poll(() => pids.map(processState)).toEqual(['gone', 'gone']);
+    } catch (err) {
+      // Without its run file, the test could not stop the cluster.
+      writeFileSync(path, current);
+      throw err;
+    }
+    await cluster.ok('up -d');
+  });
+
   test('advises no restart for a member that keelctl has removed', async () => {
     await using cluster = await LocalCluster.of(['a', 'b'], { flags: { 'strict-reconfig-check': false } });
     await cluster.ok('up -d');

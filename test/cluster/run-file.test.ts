@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -44,4 +44,19 @@ test('of two starts that find a stale run file, the second leaves the file of th
   expect(errors).toEqual([expect.stringContaining('a cluster is already running')]);
   expect(created.map((file) => file.isInPlace)).toEqual([true]);
   for (const file of created) file.remove();
+});
+
+test('a run file is lost when an old copy overwrites it, but not while it is restored from a current copy', async () => {
+  const { dir, run } = await prepare();
+  const file = await OwnRunFile.create(dir, { ...run, file: join(dir, 'cluster.config.json') });
+  onTestFinished(() => file.remove());
+  const current = readFileSync(runFilePath(dir), 'utf8');
+  const isLostWith = (text: string): boolean => {
+    writeFileSync(runFilePath(dir), text);
+    return file.isLost;
+  };
+  // cp empties its target before it writes.
+  expect(isLostWith('')).toBe(false);
+  expect(isLostWith(current)).toBe(false);
+  expect(isLostWith(JSON.stringify({ ...JSON.parse(current), token: 'stale' }))).toBe(true);
 });
