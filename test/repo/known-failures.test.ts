@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
-import { inputOfWorkload, maybeReportKnown } from '../suites/known-failures.js';
+import { describe, expect, test } from 'vitest';
+import { judge } from '../suites/hosts/table.js';
+import type { Round } from '../suites/hosts/trial.js';
+import { inputOfWorkload, isKnown } from '../suites/known-failures.js';
 
 function inputOf(budgetMiB: number, leases: number, leasedKeys: number): string {
   const store = { keys: 300_000, keyBytes: 50, valueBytes: 10, leases, leasedKeys, revisions: 0, changes: 0 };
@@ -17,10 +19,25 @@ test('a new workload shares the known failure of a lease only if its lease has m
   expect(new Set(allowed)).toEqual(new Set(['workloads --seed 7 --runs 1']));
 });
 
-test('the known failure of a slow restart does not cover a much slower restart, another problem or another fault', () => {
-  const isKnown = (fault: string, problem: string) => maybeReportKnown(`hosts --only ${fault}`, problem);
-  for (const problem of ["level 15.0 times etcd's", "pause 2.0 times etcd's", '1 acknowledged writes lost']) {
-    expect(isKnown('leader-killed', problem)).toBe(false);
+describe('the known failure of a slow restart', () => {
+  function unknownProblems(name: string, keel: Partial<Round>, etcdLevelMs = 70): string[] {
+    const roundOf = (metrics: Partial<Round>) => [{ pauseMs: 100, ...metrics } as Round];
+    const row = { name, title: '', elects: false, keel: roundOf(keel), etcd: roundOf({ levelMs: etcdLevelMs }) };
+    const { problems } = judge(row);
+    expect(problems).not.toEqual([]);
+    return problems.filter((problem) => !isKnown(`hosts --only ${name}`, problem));
   }
-  expect(isKnown('thin-log', "level 9.2 times etcd's")).toBe(false);
+
+  test("ends at one second, whatever etcd's time is", () => {
+    for (const etcdLevelMs of [20, 70, 400]) {
+      expect(unknownProblems('leader-killed', { levelMs: 990 }, etcdLevelMs)).toEqual([]);
+      expect(unknownProblems('leader-killed', { levelMs: 1000 }, etcdLevelMs)).toHaveLength(1);
+    }
+  });
+
+  test('covers neither another problem nor another fault', () => {
+    expect(unknownProblems('leader-killed', { levelMs: 600, pauseMs: 600 })).toHaveLength(1);
+    expect(unknownProblems('leader-killed', { levelMs: 600, writesLost: 1 })).toEqual(['1 acknowledged writes lost']);
+    expect(unknownProblems('thin-log', { levelMs: 600 })).toHaveLength(1);
+  });
 });

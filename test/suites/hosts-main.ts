@@ -13,10 +13,10 @@ import { runPairs } from './hosts/pairs/run.js';
 import type { Row } from './hosts/table.js';
 import { isOnlySlower, judge, table } from './hosts/table.js';
 import { compileTools, hostsMissing, runTrial } from './hosts/trial.js';
-import { maybeReportKnown } from './known-failures.js';
+import { isKnown, maybeReportKnown } from './known-failures.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-/** A fault after which Keel was only slower than etcd is repeated on up to this many clusters. */
+/** A fault after which Keel was only slower than etcd is repeated on up to this many clusters, unless that is a known failure. */
 const CLUSTERS_MAX = 5;
 
 const USAGE = `usage: npm run suite -- hosts [--etcd PATH] [--only FAULT,...] [--repeat N] [--keel DIR] [--size MB] [--dir DIR] [--keep]
@@ -123,7 +123,9 @@ async function main(): Promise<number> {
     const row: Row = { name, title: name === 'join' ? `${title}, ${size} MB` : title, elects, keel: [], etcd: [] };
     const failuresBefore = failures.length;
     const dirs: string[] = [];
-    for (let i = 1; i <= repeat || (i <= CLUSTERS_MAX && isOnlySlower(row)); i++) {
+    const input = `hosts --only ${name}`;
+    const isUndecided = () => isOnlySlower(row) && judge(row).problems.some((problem) => !isKnown(input, problem));
+    for (let i = 1; i <= repeat || (i <= CLUSTERS_MAX && isUndecided()); i++) {
       for (const kind of kinds) {
         const dir = join(top, `${name}-${kind}-${i}`);
         dirs.push(dir);
@@ -141,7 +143,7 @@ async function main(): Promise<number> {
       }
     }
     if (row.keel.length > 0) rows.push(row);
-    const unknown = judge(row).problems.filter((problem) => !maybeReportKnown(`hosts --only ${name}`, problem));
+    const unknown = judge(row).problems.filter((problem) => !maybeReportKnown(input, problem));
     failures.push(...unknown.map((problem) => `${name}: ${problem}`));
     if (!keep && failures.length === failuresBefore) dirs.forEach(remove);
   }

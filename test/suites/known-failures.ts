@@ -34,8 +34,8 @@ const KNOWN_FAILURES: readonly Entry[] = [
   },
   ...['leader-killed', 'leader-vanishes'].map((fault) => ({
     input: `hosts --only ${fault}`,
-    // This matches ratios below 15, which is about one second. A slower restart still fails the suite.
-    shows: /^level (\d|1[0-4])\.\d times etcd's$/,
+    // A restart of one second or more still fails the suite.
+    shows: /^level 0\.\d+ s, /,
     reason:
       'a restarted member needs about 0.6 s to catch up, and etcd 0.07 s. Node takes 0.25 s to start, and opening the storage takes 0.15 s',
     release: '0.12.0',
@@ -91,9 +91,17 @@ export function inputOfWorkload({ budgetMiB, store }: Pick<Workload, 'budgetMiB'
   return budgetMiB > 0 && leaseEndBytes > allowedBytes ? OVERSIZED_LEASE : `workloads ${replay}`;
 }
 
+function findKnown(input: string, finding: string): KnownFailure | undefined {
+  return KNOWN_FAILURES.find((one) => one.input === input && one.shows.test(finding));
+}
+
+export function isKnown(input: string, finding: string): boolean {
+  return findKnown(input, finding) !== undefined;
+}
+
 /** Reports a finding if it is known for this input. @returns whether it is known */
 export function maybeReportKnown(input: string, finding: string): boolean {
-  const known = KNOWN_FAILURES.find((one) => one.input === input && one.shows.test(finding));
+  const known = findKnown(input, finding);
   if (known !== undefined) reportKnown(known);
   return known !== undefined;
 }

@@ -8,7 +8,7 @@ const problems = (keel: Round[], etcd: Round[]) => judge({ name: 'x', title: '',
 
 test('the hosts suite treats a longer election as noise in one round, and as a problem in twenty', () => {
   expect(problems(rounds(1, { pauseMs: 1500 }), rounds(1))).toEqual([]);
-  expect(problems(rounds(20, { pauseMs: 1500 }), rounds(20))).toEqual(["pause 1.5 times etcd's"]);
+  expect(problems(rounds(20, { pauseMs: 1500 }), rounds(20))).toEqual(["pause 1.50 s, 1.5 times etcd's"]);
   expect(problems(rounds(100, { pauseMs: 1190 }), rounds(100))).toEqual([]);
 });
 
@@ -28,7 +28,7 @@ describe('a fault after which Keel was slower than etcd', () => {
     const etcd = roundsOf([100, 900, 100]);
     expect(isOnlySlower(rowOf(roundsOf([900]), roundsOf([100])))).toBe(true);
     expect(judge(rowOf(roundsOf([900, 100, 100]), etcd)).problems).toEqual([]);
-    expect(judge(rowOf(roundsOf([900, 900, 100]), etcd)).problems).toEqual(["level 9.0 times etcd's"]);
+    expect(judge(rowOf(roundsOf([900, 900, 100]), etcd)).problems).toEqual(["level 0.90 s, 9.0 times etcd's"]);
   });
 
   test.each([{ writesLost: 1 }, { leasesLost: 1 }, { failedCalls: 1 }, { levelMs: Infinity }])(

@@ -49,7 +49,7 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
     const [ours, theirs] = [median(values(keel, field)), median(values(etcd, field))];
     if (most(keel, field) === Number.POSITIVE_INFINITY) verdict.problems.push(`${label}: gave up waiting`);
     else if (ours > RATIO_MAX * theirs) {
-      const text = `${label} ${(ours / theirs).toFixed(1)} ${THAN_ETCD}`;
+      const text = `${label} ${seconds(ours)} s, ${(ours / theirs).toFixed(1)} ${THAN_ETCD}`;
       if (ours - theirs > noiseMs) verdict.problems.push(text);
       else verdict.doubts.push(`${text}, within the noise of ${seconds(noiseMs)} s`);
     }
