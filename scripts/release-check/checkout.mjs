@@ -8,7 +8,7 @@ import { TESTED_PAGE } from './tested-page.mjs';
 
 /**
  * Reads the state of the checkout, without the files that a run writes. `source` is the hash of the commit's files, unless the working
- * tree differs from them. `stamp` changes with any edit, even with one that is undone again.
+ * tree differs from them. `stamp` changes with any edit of a file, even with one that is undone again.
  * @param {string} root
  */
 export function readCheckout(root) {

@@ -1,7 +1,7 @@
 // @ts-check
 /** The records of the release check: one file in test/records/ for each part, with its last run that passed or failed. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 
 /**
  * @typedef {{ input: string, reason: string, release: string }} KnownFailure
@@ -37,6 +37,15 @@ export function readRecord(root, part) {
 export function writeRecord(root, record) {
   mkdirSync(join(root, RECORDS), { recursive: true });
   writeFileSync(join(root, RECORDS, `${record.part}.json`), `${JSON.stringify(record, null, 2)}\n`);
+}
+
+/** Copies the records of failures, and leaves those of passes. @param {string} fromRoot @param {string} toRoot */
+export function copyFailures(fromRoot, toRoot) {
+  const directory = join(fromRoot, RECORDS);
+  for (const file of existsSync(directory) ? readdirSync(directory) : []) {
+    const record = readRecord(fromRoot, basename(file, '.json'));
+    if (record?.result === 'failed') writeRecord(toRoot, record);
+  }
 }
 
 /** Finds the lines that `reportKnown` of test/suites/known-failures.ts has printed. @param {string} output @returns {KnownFailure[]} */

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { alone } from '../alone.mjs';
 import { readCheckout } from './checkout.mjs';
-import { knownFailuresIn, readRecord, writeRecord } from './records.mjs';
+import { copyFailures, knownFailuresIn, readRecord, writeRecord } from './records.mjs';
 import { Steps } from './steps.mjs';
 
 /**
@@ -57,6 +57,8 @@ async function runEach(parts, { root, logs, version, writePage }) {
   const directory = join(logs, source ?? 'uncommitted');
   mkdirSync(directory, { recursive: true });
   const hasChanged = () => readCheckout(root).stamp !== stamp;
+  // The directory of the logs has a copy of each latest record, so that restoring an older pass cannot hide a failure.
+  copyFailures(directory, root);
   // A record may have been deleted, and the gate fails if the page differs from the records.
   writePage?.();
 
@@ -76,12 +78,13 @@ async function runEach(parts, { root, logs, version, writePage }) {
     const outcome = await runPart(part, steps, log);
     const minutes = Math.round((Date.now() - began) / 6000) / 10;
     const { result, reason, knownFailures = [] } = outcome;
-    // The log of a failure is kept, since the next run may draw other seeds and pass.
-    if (result === 'failed') renameSync(log, join(directory, `${part.name}.failed-${began}.log`));
+    // The log of a failed or interrupted run is kept, since the next run may draw other seeds and pass.
+    if (result !== 'passed') renameSync(log, join(directory, `${part.name}.${result.replace(' ', '-')}-${began}.log`));
     if (hasChanged()) return result === 'failed' ? { ...outcome, minutes } : { ...CHANGED, minutes };
     if (result === 'not run' || source === undefined) return { ...outcome, minutes };
     const record = { part: part.name, version, commit, source, result, minutes, hasFailedBefore };
-    writeRecord(root, { ...record, reason: withoutPaths(reason), knownFailures });
+    for (const place of [directory, root])
+      writeRecord(place, { ...record, reason: withoutPaths(reason), knownFailures });
     writePage?.();
     return { ...outcome, ...record };
   }

@@ -41,6 +41,14 @@ class Repository {
     return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
   }
 
+  /** Returns the text of all logs. */
+  get logs(): string {
+    const directory = join(this.outside, 'logs');
+    const files = existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : [];
+    const logs = files.filter((file) => file.endsWith('.log'));
+    return logs.map((file) => readFileSync(join(directory, file), 'utf8')).join();
+  }
+
   recordOf(part: string): unknown {
     const file = join(this.root, 'test', 'records', `${part}.json`);
     return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
@@ -161,9 +169,7 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     await repository.check({ part: noted('part', 'echo seed $((6 * 7)); false') });
     const { table } = await repository.check({ part: noted('part') });
     expect(table).toEqual([['part', 'passed', expect.stringContaining('has also failed')]]);
-    const directory = join(repository.outside, 'logs');
-    const logs = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.log'));
-    expect(logs.map((file) => readFileSync(join(directory, file), 'utf8')).join()).toContain('seed 42');
+    expect(repository.logs).toContain('seed 42');
   });
 
   test('reuses no pass that is older than a failure on the same files', async () => {
@@ -175,6 +181,32 @@ describe('the release check', { ...extended, ...needsSystem('linux') }, () => {
     execFileSync('git', ['checkout', '--quiet', '.'], { cwd: repository.root });
     await repository.check({ part: noted('part') });
     expect([repository.ran.length, repository.recordOf('part')]).toMatchObject([3, { hasFailedBefore: true }]);
+  });
+
+  test('brings back the record of the latest failure, even over a second try and for a part that is not chosen', async () => {
+    const repository = new Repository();
+    await repository.check({ part: noted('part', 'false') });
+    await repository.check({ part: noted('part') });
+    repository.commit('one');
+    rmSync(join(repository.root, 'test', 'records'), { recursive: true });
+    await repository.check({ part: noted('part', 'false') });
+    execFileSync('git', ['checkout', '--quiet', '.'], { cwd: repository.root });
+    await repository.check({ other: noted('other') });
+    expect(repository.recordOf('part')).toMatchObject({ result: 'failed' });
+
+    await repository.check({ part: noted('part') });
+    await repository.check({ other: noted('other') });
+    expect(repository.recordOf('part')).toMatchObject({ result: 'passed', hasFailedBefore: true });
+  });
+
+  test('keeps the log of an interrupted part, which may have the seed of a failure', async () => {
+    const repository = new Repository();
+    const { child, result } = repository.start({ part: { steps: ['echo seed $((6 * 7)); sleep 600'] } });
+    await until(() => repository.logs.includes('seed 42'));
+    child.kill('SIGINT');
+    await result;
+    await repository.check({ part: noted('part') });
+    expect(repository.logs).toContain('seed 42');
   });
 
   test('reports a failure from before an interruption, and kills a step at the second signal', async () => {
