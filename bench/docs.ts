@@ -59,6 +59,7 @@ ${comparisons(others)}
 ## For two minutes
 
 This is the highest rate of puts of 256 B that each store has held for two minutes within a p99 of 100 ms, in steps of 15 %.
+The stores were measured minutes apart, and the machine's speed varies. So these rates compare neither with each other nor with other rows.
 
 ${rows(sustainedRows(rounds))}
 
@@ -66,6 +67,7 @@ ${rows(sustainedRows(rounds))}
 
 etcd may be faster on more cores, because a Keel member does most of its work on one thread. The table shows the leader's CPU time per
 request. The ceiling is the rate at which its main thread would always be busy, with that row's load generator.
+Each row shows only the measurement with the median rate, which can understate Keel's CPU time by about a third.
 
 ${rows(ceilingRows(rounds))}
 
