@@ -63,3 +63,31 @@ describe.each(['lead', 'follower'] as const)('while a sync of the %s has not end
     expect(cluster.get(slow)).toBe('ok');
   });
 });
+
+describe('a leader whose disk hangs', () => {
+  // The leader surveys its successors meanwhile. It would transfer leadership 400 ms after the response to the put.
+  const moments = Array.from({ length: 8 }, (_, i) => 50 * i);
+
+  function hangThenCrash(size: number, afterMs: number) {
+    const cluster = new Cluster({ config: {}, size });
+    cluster.run(500);
+    const { lead, follower } = cluster;
+    lead.hangDisk();
+    expect(cluster.put(lead)).toBe('ok');
+    cluster.run(afterMs);
+    follower.crash('process');
+    cluster.run(3000);
+    return { cluster, lead };
+  }
+
+  test.each(moments)('keeps leadership if a follower crashes after %i ms, since no successor can win', (afterMs) => {
+    const { cluster, lead } = hangThenCrash(3, afterMs);
+    expect(cluster.warnings(lead, 'the disk of the log hangs')).toEqual([]);
+    expect(lead.member!.inside.raft.isLeader).toBe(true);
+  });
+
+  test.each(moments)('still transfers leadership if one of four followers crashes after %i ms', (afterMs) => {
+    const { cluster, lead } = hangThenCrash(5, afterMs);
+    expect(cluster.lead).not.toBe(lead);
+  });
+});

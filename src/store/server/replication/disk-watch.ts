@@ -52,6 +52,8 @@ export class DiskWatch {
   #isSurveying = false;
   /** The voters that could win an election, as the last survey during this wait has found. */
   #winners: readonly bigint[] = [];
+  /** The voters that were connected when that survey began. The winners may need the vote of any of them. */
+  #surveyed: readonly bigint[] = [];
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
@@ -97,7 +99,9 @@ export class DiskWatch {
     this.#survey(ticksLeft > 0 ? firstMs : Math.max(firstMs, limitMs), limitMs);
     if (ticksLeft > 0) return;
     const { logHangs } = this;
-    const ranked = successors.ranked().filter((id) => ahead.includes(id) && this.#winners.includes(id));
+    const connected = successors.ranked();
+    if (this.#surveyed.some((id) => !connected.includes(id))) return;
+    const ranked = connected.filter((id) => ahead.includes(id) && this.#winners.includes(id));
     if (ranked.length === 0) return;
     const target = ranked[this.#attempts++ % ranked.length] as bigint;
     this.#restTicks = RETRY_TIMEOUTS * this.#electionTicks;
@@ -110,11 +114,13 @@ export class DiskWatch {
 
   #survey(forMs: number, limitMs: number): void {
     if (this.#isSurveying) return;
-    const { env, placement } = this.#parts;
+    const { env, placement, successors } = this.#parts;
+    const connected = successors.ranked();
     this.#isSurveying = true;
     runTask(placement.findWinners(forMs, limitMs), (err, winners) => {
       this.#isSurveying = false;
       this.#winners = winners ?? [];
+      this.#surveyed = connected;
       if (err !== null) env.fatal(err);
     });
   }
