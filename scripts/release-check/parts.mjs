@@ -139,6 +139,7 @@ const SUITES = [
     steps: [
       suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd"'),
       suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd" --pairs 100'),
+      suite('hosts --etcd "$KEEL_TOOLS/etcd-3.7/bin/etcd" --pairs 1 --seed 223393006'),
     ],
   },
   {

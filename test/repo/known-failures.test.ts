@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { drawPair } from '../suites/hosts/pairs/draw.js';
+import { LOST_WRITES } from '../suites/hosts/pairs/judge.js';
 import { judge } from '../suites/hosts/table.js';
 import type { Round } from '../suites/hosts/trial.js';
-import { inputOfWorkload, isKnown } from '../suites/known-failures.js';
+import { inputOfPair, inputOfWorkload, isKnown } from '../suites/known-failures.js';
 
 function inputOf(budgetMiB: number, leases: number, leasedKeys: number): string {
   const store = { keys: 300_000, keyBytes: 50, valueBytes: 10, leases, leasedKeys, revisions: 0, changes: 0 };
@@ -40,4 +42,14 @@ describe('the known failure of a slow restart', () => {
     expect(unknownProblems('leader-killed', { levelMs: 600, writesLost: 1 })).toEqual(['1 acknowledged writes lost']);
     expect(unknownProblems('thin-log', { levelMs: 600 })).toHaveLength(1);
   });
+});
+
+test('the known pair of faults covers only the renewals of clients that stay with the hung follower', () => {
+  const pair = drawPair(223393006);
+  const renewals = 'etcd serves lease renewals and Keel does not';
+  expect(isKnown(inputOfPair(pair, 7), renewals)).toBe(true);
+  expect(isKnown(inputOfPair(pair, 7), LOST_WRITES)).toBe(false);
+  for (const balancerPrefers of ['the leader', 'follower 2', undefined] as const) {
+    expect(isKnown(inputOfPair({ ...pair, balancerPrefers }, 7), renewals)).toBe(false);
+  }
 });

@@ -3,6 +3,7 @@
  * are in etcd/known.ts.
  */
 import type { Workload } from '../support/workloads/workload.js';
+import type { Pair } from './hosts/pairs/draw.js';
 
 export interface KnownFailure {
   /** What fails: the arguments of the suite, or the name of a test. */
@@ -16,6 +17,7 @@ export interface KnownFailure {
 type Entry = KnownFailure & { readonly shows: RegExp };
 
 const OVERSIZED_LEASE = 'workloads --seed 64702638 --runs 1';
+const FULL_LEADER_BEHIND_HUNG_FOLLOWER = 'hosts --pairs 1 --seed 223393006';
 
 const KNOWN_FAILURES: readonly Entry[] = [
   {
@@ -40,6 +42,13 @@ const KNOWN_FAILURES: readonly Entry[] = [
       'a restarted member needs about 0.6 s to catch up, and etcd 0.07 s. Node takes 0.25 s to start, and opening the storage takes 0.15 s',
     release: '0.12.0',
   })),
+  {
+    input: FULL_LEADER_BEHIND_HUNG_FOLLOWER,
+    shows: /^etcd serves lease renewals and Keel does not$/,
+    reason:
+      "the only follower that has clients has a hung disk, and the leader's disk is full. Keel's follower still forwards writes, on which the leader exits. etcd's forwards only renewals, so its leader writes nothing and stays up",
+    release: '0.12.0',
+  },
   {
     input: 'hand-overs --from 613511216 --seeds 1',
     shows: /slower/,
@@ -89,6 +98,14 @@ export function inputOfWorkload({ budgetMiB, store }: Pick<Workload, 'budgetMiB'
   // The manual promises a lease at least 145,000 keys of 50 bytes with 256 MiB, of which 56 MiB are the member's own.
   const allowedBytes = (145_000 * (4 * 50 + 160) * (budgetMiB - 56)) / (256 - 56);
   return budgetMiB > 0 && leaseEndBytes > allowedBytes ? OVERSIZED_LEASE : `workloads ${replay}`;
+}
+
+/** Returns the input under which the findings of a pair of faults are looked up. Several seeds draw the known pair. */
+export function inputOfPair({ faults, balancerPrefers }: Pair, seed: number): string {
+  const isLeaderFull = faults.some(({ kind, victim }) => kind === 'full-disk' && victim === 'the leader');
+  const hung = faults.find((fault) => fault.kind === 'slow-disk' && fault.syncMs === 'hang')?.victim;
+  const isBehindHungFollower = hung !== undefined && hung !== 'the leader' && hung === balancerPrefers;
+  return isLeaderFull && isBehindHungFollower ? FULL_LEADER_BEHIND_HUNG_FOLLOWER : `hosts --pairs 1 --seed ${seed}`;
 }
 
 function findKnown(input: string, finding: string): KnownFailure | undefined {

@@ -1,6 +1,7 @@
 /** Runs drawn pairs of faults on Keel and on etcd, and prints the findings. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { inputOfPair, maybeReportKnown } from '../../known-failures.js';
 import type { TrialBase } from '../trial.js';
 import { runInNamespaces } from '../trial.js';
 import type { Pair } from './draw.js';
@@ -57,12 +58,13 @@ async function runPair(seed: number, { top, keep, command }: PairOptions): Promi
     console.log(`seed ${seed}, run ${attempts}: ${result} (${describePair(pair)})`);
     findings = attempts - runs.length >= 3 ? ['three trials broke off'] : confirmed(runs);
   }
-  if (findings.length > 0) {
-    console.log(`PROBLEM seed ${seed}: ${findings.join('; ')}\n  replay: ${command} --pairs 1 --seed ${seed}`);
+  const unknown = findings.filter((finding) => !maybeReportKnown(inputOfPair(pair, seed), finding));
+  if (unknown.length > 0) {
+    console.log(`PROBLEM seed ${seed}: ${unknown.join('; ')}\n  replay: ${command} --pairs 1 --seed ${seed}`);
   } else if (!keep) {
     rmSync(dir, { recursive: true, force: true, maxRetries: 10 });
   }
-  return findings.length === 0;
+  return unknown.length === 0;
 }
 
 /** @returns whether all pairs passed */
