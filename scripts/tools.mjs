@@ -85,6 +85,7 @@ const TOOLS = {
   'keel-0.9.0': { version: '44ad0991', install: buildRelease },
   'keel-0.10.0': { version: '2965f53a', install: buildRelease },
   'keel-0.11.0': { version: 'e7c8cc20', install: buildRelease },
+  'keel-0.12.0': { version: '3bc6d55a', install: buildRelease },
   chromium: { version: 'system', install: fromSystem('chromium', ['chromium']) },
   cc: { version: 'system', install: fromSystem('cc', ['gcc', 'libc6-dev']) },
   ip: { version: 'system', install: fromSystem('ip', ['iproute2']) },

@@ -34,6 +34,7 @@ test('a new data format comes with a new version', () => {
     '0.10.0': 2,
     '0.11.0': 2,
     '0.12.0': 2,
+    '0.13.0': 2,
   };
   expect(Object.fromEntries(rows.map(({ version, format }) => [version, format]))).toEqual(formats);
   expect(formats).toHaveProperty([KEEL_VERSION], KEEL_FORMAT);

@@ -23,7 +23,7 @@ test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(k
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 
-for (const release of ['keel-0.11.0', 'keel-0.10.0'] as const) {
+for (const release of ['keel-0.12.0', 'keel-0.11.0'] as const) {
   test(`a rolling upgrade from ${release} and back loses no write`, { ...OPTIONS, ...needs(release) }, () =>
     restartTwice(findProgram(release)),
   );

@@ -4,5 +4,5 @@ description: Keel, a store with etcd's v3 API. The chart has the names and value
 type: application
 keywords: [etcd, raft, key-value]
 # `npm run generate` copies both versions from package.json.
-version: 0.12.0
-appVersion: 0.12.0
+version: 0.13.0
+appVersion: 0.13.0

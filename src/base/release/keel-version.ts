@@ -1,4 +1,4 @@
 // `npm run generate` writes this file from package.json.
 
 /** Version of Keel. */
-export const KEEL_VERSION: string = '0.12.0';
+export const KEEL_VERSION: string = '0.13.0';

@@ -51,6 +51,7 @@ const PROGRAMS = {
   'keel-0.9.0': { tool: 'keel-0.9.0', names: [] },
   'keel-0.10.0': { tool: 'keel-0.10.0', names: [] },
   'keel-0.11.0': { tool: 'keel-0.11.0', names: [] },
+  'keel-0.12.0': { tool: 'keel-0.12.0', names: [] },
   'node-12': { tool: 'node-12', names: [] },
   'node-18': { tool: 'node-18', names: [] },
   'node-20.0': { tool: 'node-20.0', names: [] },
