@@ -161,9 +161,9 @@ const SUITES = [
   },
   {
     name: 'patroni',
-    about: 'Patroni keeps two PostgreSQL servers',
-    programs: ['patroni'],
-    steps: [testAll('test/e2e/interop/patroni.long.test.ts')],
+    about: 'Patroni keeps two PostgreSQL servers, and six clients meet changes of users',
+    programs: ['patroni', 'go', 'java', 'mvn'],
+    steps: [testAll('test/e2e/interop/patroni.long.test.ts', 'test/e2e/interop/lost-access.long.test.ts')],
   },
   { name: 'fuzz', about: 'half a minute of generated inputs for each parser', steps: [suite('fuzz --minutes 0.5')] },
   {

@@ -10,8 +10,9 @@ import { PermissionType } from '../../base/wire/index.js';
 import type { Backend } from '../storage/backend/index.js';
 import type { AuthRows } from './auth-tables.js';
 import { AuthTables, sortNames } from './auth-tables.js';
+import { Logins } from './logins.js';
 import { Permissions } from './permissions.js';
-import type { AuthRefusal, TokenEvents } from './types.js';
+import type { AuthRefusal, TokenProvider } from './types.js';
 import { ROOT } from './types.js';
 
 /** Permission over every key, which the role root has implicitly. */
@@ -22,17 +23,23 @@ const ROOT_PERMISSION: Permission = { permType: PermissionType.READWRITE, key: '
  * tables. Every effective change raises the auth revision by one.
  */
 export class AuthStore {
+  /** The permissions at the apply. One of an unknown type allows everything there, since the meaning of an entry never changes. */
   readonly permissions: Permissions;
+  /** The permissions in reads and before a proposal, where one of an unknown type allows nothing. */
+  readonly strictPermissions: Permissions;
+  readonly logins: Logins;
   readonly #tables: AuthTables;
-  /** Is notified of changes that invalidate tokens. Null where no tokens are given out. */
-  readonly #tokens: TokenEvents | null;
+  /** Null where no tokens are given out. */
+  readonly #tokens: Pick<TokenProvider, 'authDisabled'> | null;
   /** Called after every change of users and roles, and after a load. */
   onChanged: (() => void) | null = null;
 
-  constructor(backend: Backend, tokens: TokenEvents | null) {
+  constructor(backend: Backend, tokens: Pick<TokenProvider, 'authDisabled'> | null) {
     this.#tokens = tokens;
     this.#tables = new AuthTables(backend);
-    this.permissions = new Permissions(this.#tables);
+    this.permissions = new Permissions(this.#tables, { unknownType: 'allows-all' });
+    this.strictPermissions = new Permissions(this.#tables, { unknownType: 'allows-nothing' });
+    this.logins = new Logins(this.#tables);
   }
 
   get enabled(): boolean {
@@ -44,9 +51,10 @@ export class AuthStore {
   }
 
   load(backend: Backend, rows: AuthRows): void {
+    const { revision } = this;
     this.#tables.load(backend, rows);
-    this.permissions.reset();
-    this.onChanged?.();
+    this.logins.loaded(revision);
+    this.#announce();
   }
 
   user(name: string): User | undefined {
@@ -75,8 +83,7 @@ export class AuthStore {
     if (root === undefined) return 'root-user-missing';
     if (!root.roles.includes(ROOT)) return 'root-role-missing';
     this.#tables.setEnabled(true);
-    this.permissions.reset();
-    this.onChanged?.();
+    this.#announce();
     return null;
   }
 
@@ -96,7 +103,7 @@ export class AuthStore {
     const password = noPassword ? '' : decodeHash(hashedPassword);
     if (password === null) return 'no-password-user';
     this.#tables.putUser({ name, password, roles: [], options: { noPassword } });
-    this.#changed();
+    this.#changed(name);
     return null;
   }
 
@@ -104,8 +111,7 @@ export class AuthStore {
     if (this.enabled && name === ROOT) return 'invalid-management';
     if (this.user(name) === undefined) return 'user-not-found';
     this.#tables.deleteUser(name);
-    this.#tokens?.userInvalidated(name);
-    this.#changed();
+    this.#changed(name);
     return null;
   }
 
@@ -115,8 +121,7 @@ export class AuthStore {
     const password = user.options?.noPassword === true ? '' : decodeHash(hashedPassword);
     if (password === null) return 'no-password-user';
     this.#tables.putUser({ ...user, password });
-    this.#tokens?.userInvalidated(name);
-    this.#changed();
+    this.#changed(name);
     return null;
   }
 
@@ -187,9 +192,16 @@ export class AuthStore {
     return null;
   }
 
-  #changed(): void {
+  /** @param username the user whose earlier logins end with this change */
+  #changed(username?: string): void {
     this.#tables.bumpRevision();
+    if (username !== undefined) this.logins.changed(username);
+    this.#announce();
+  }
+
+  #announce(): void {
     this.permissions.reset();
+    this.strictPermissions.reset();
     this.onChanged?.();
   }
 }

@@ -1,7 +1,7 @@
 import type { Clock, TokenSigner } from '../../base/util/interfaces/env.js';
-import type { Identity, TokenProvider } from './types.js';
+import type { Login, TokenProvider } from './types.js';
 
-interface Verified extends Identity {
+interface Verified extends Login {
   /** The token is valid from this Unix second on. */
   readonly nbf: number;
   /** The token is valid before this Unix second. */
@@ -12,9 +12,9 @@ interface Verified extends Identity {
 const REMEMBERED_MAX = 1000;
 
 /**
- * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` (the auth revision at login) and `exp`. Every member
- * with the key can verify them, so they need no replicated state. Another program may sign them too. As in etcd, `exp` and `nbf`
- * are optional, and the other registered claims are ignored.
+ * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` (the auth revision at login) and `exp`. Keel adds
+ * `keel_login`, the login's digest, which etcd ignores. Every member with the key can verify them, so they need no replicated state.
+ * Another program may sign them too. As in etcd, `exp` and `nbf` are optional, and the other registered claims are ignored.
  */
 export class JwtTokens implements TokenProvider {
   readonly #signer: TokenSigner;
@@ -37,27 +37,19 @@ export class JwtTokens implements TokenProvider {
     return '';
   }
 
-  assign(username: string, _prefix: string, _index: number, revision: number, wanted: boolean): string | null {
+  assign({ username, revision, digest }: Login, _prefix: string, _index: number, wanted: boolean): string | null {
     if (!wanted) return '';
     const exp = Math.floor(this.#clock.wall() / 1000 + this.#ttlS);
-    const head = `${encode({ alg: this.#signer.method, typ: 'JWT' })}.${encode({ exp, revision, username })}`;
+    const claims = { exp, revision, username, keel_login: digest ?? undefined };
+    const head = `${encode({ alg: this.#signer.method, typ: 'JWT' })}.${encode(claims)}`;
     const signature = this.#signer.sign(Buffer.from(head));
     return signature === null ? null : `${head}.${signature.toString('base64url')}`;
   }
 
-  /** Returns the auth revision that is in the token, not the current revision, so any later change of users makes the token outdated. */
-  identify(token: string, _revision?: number, onRefusal?: (reason: string) => void): Identity | null {
-    const result = this.#check(token);
-    if (typeof result !== 'string') return result;
-    onRefusal?.(result);
-    return null;
-  }
-
-  /** @returns the token's claims, or the reason to refuse it */
-  #check(token: string): Verified | string {
+  verify(token: string): Verified | string {
     let verified: Verified | string | undefined = this.#verified.get(token);
     if (verified === undefined) {
-      verified = this.#verify(token);
+      verified = this.#read(token);
       if (typeof verified === 'string') return verified;
       if (this.#verified.size >= REMEMBERED_MAX) this.#verified.clear();
       this.#verified.set(token, verified);
@@ -68,14 +60,11 @@ export class JwtTokens implements TokenProvider {
     return now < verified.nbf ? 'the token is not valid yet; compare the clocks' : 'the token has expired';
   }
 
-  /** Does nothing: a change of the user raises the auth revision, which outdates the token. */
-  userInvalidated(): void {}
-
   authDisabled(): void {}
 
   tick(): void {}
 
-  #verify(token: string): Verified | string {
+  #read(token: string): Verified | string {
     const parts = token.split('.');
     if (parts.length !== 3 || !parts.every((part) => BASE64URL.test(part)))
       return 'the token is malformed: it is not a JWT';
@@ -92,7 +81,8 @@ export class JwtTokens implements TokenProvider {
     const nbf = secondOf(claims.nbf, -Infinity);
     const exp = secondOf(claims.exp, Infinity);
     if (nbf === null || exp === null) return "the token's claim nbf or exp is not a number";
-    return { username, revision: Math.floor(revision), nbf, exp };
+    const digest = typeof claims.keel_login === 'string' ? claims.keel_login : null;
+    return { username, revision: Math.floor(revision), digest, nbf, exp };
   }
 }
 

@@ -8,6 +8,13 @@ import { ROOT } from './types.js';
 interface UserRanges {
   readonly read: KeyRanges;
   readonly write: KeyRanges;
+  readonly hasUnknownType: boolean;
+}
+
+type Kind = 'read' | 'write';
+
+export function isKnownType(permType: number): boolean {
+  return Object.values<number>(PermissionType).includes(permType);
 }
 
 /**
@@ -18,9 +25,11 @@ interface UserRanges {
 export class Permissions {
   readonly #tables: AuthTables;
   readonly #ranges = new Map<string, UserRanges>();
+  readonly #skipsUnknownTypes: boolean;
 
-  constructor(tables: AuthTables) {
+  constructor(tables: AuthTables, { unknownType }: { readonly unknownType: 'allows-all' | 'allows-nothing' }) {
     this.#tables = tables;
+    this.#skipsUnknownTypes = unknownType === 'allows-nothing';
   }
 
   /** Clears the cache, after a change of users or roles. */
@@ -37,7 +46,7 @@ export class Permissions {
   }
 
   /** Checks a set of keys, with the same result as a check of each key. The set must not be empty. */
-  mayAll(who: Identity, firstFrom: FirstKeyFrom, kind: keyof UserRanges): AuthRefusal | null {
+  mayAll(who: Identity, firstFrom: FirstKeyFrom, kind: Kind): AuthRefusal | null {
     const ranges = this.#rangesToCheck(who, kind);
     if (!(ranges instanceof KeyRanges)) return ranges;
     return ranges.coversAll(firstFrom) ? null : 'permission-denied';
@@ -52,9 +61,7 @@ export class Permissions {
     return this.isRoot(who.username) ? null : 'permission-denied';
   }
 
-  /**
-   * Requires any identified caller. As in etcd, the user need not exist: a token may outlive its user, and a certificate may name anyone.
-   */
+  /** Requires any identified caller. As in etcd, the user need not exist: a certificate may name anyone. */
   mayConnect(who: Identity): AuthRefusal | null {
     if (!this.#tables.enabled) return null;
     return who.username === '' ? 'user-empty' : null;
@@ -64,18 +71,22 @@ export class Permissions {
     return this.hasRole(username, ROOT);
   }
 
+  hasUnknownType(username: string): boolean {
+    return this.#rangesOf(username).hasUnknownType;
+  }
+
   hasRole(username: string, role: string): boolean {
     return this.#tables.users.get(username)?.roles.includes(role) === true;
   }
 
-  #may(who: Identity, key: string, rangeEnd: string, kind: keyof UserRanges): AuthRefusal | null {
+  #may(who: Identity, key: string, rangeEnd: string, kind: Kind): AuthRefusal | null {
     const ranges = this.#rangesToCheck(who, kind);
     if (!(ranges instanceof KeyRanges)) return ranges;
     return ranges.covers(rangeOf(key, rangeEnd)) ? null : 'permission-denied';
   }
 
   /** Returns the caller's ranges, or the result of the check if that result does not depend on the keys. */
-  #rangesToCheck(who: Identity, kind: keyof UserRanges): KeyRanges | AuthRefusal | null {
+  #rangesToCheck(who: Identity, kind: Kind): KeyRanges | AuthRefusal | null {
     const tables = this.#tables;
     if (!tables.enabled) return null;
     if (who.revision === 0 || who.username === '') return 'user-empty';
@@ -96,13 +107,18 @@ export class Permissions {
   #compute(username: string): UserRanges {
     const read: KeyRange[] = [];
     const write: KeyRange[] = [];
+    let hasUnknownType = false;
     for (const name of this.#tables.users.get(username)?.roles ?? []) {
       for (const { permType, key, rangeEnd } of this.#tables.roles.get(name)?.keyPermission ?? []) {
+        if (!isKnownType(permType)) {
+          hasUnknownType = true;
+          if (this.#skipsUnknownTypes) continue;
+        }
         const range = rangeOf(key, rangeEnd);
         if (permType !== PermissionType.WRITE) read.push(range);
         if (permType !== PermissionType.READ) write.push(range);
       }
     }
-    return { read: new KeyRanges(read), write: new KeyRanges(write) };
+    return { read: new KeyRanges(read), write: new KeyRanges(write), hasUnknownType };
   }
 }

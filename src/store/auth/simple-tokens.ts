@@ -1,11 +1,11 @@
 import type { Clock, SlowCrypto } from '../../base/util/interfaces/env.js';
-import type { Identity, TokenProvider } from './types.js';
+import type { Login, TokenProvider } from './types.js';
 
 /** Bounds the memory of a client that logs in for every call. Logins with a verified password can come by the thousand a second. */
 const TOKENS_PER_USER_MAX = 100_000;
 
 interface Holder {
-  readonly username: string;
+  readonly login: Login;
   /** Time at which the token expires unless it is used again, in ms on the monotonic clock. */
   until: number;
 }
@@ -34,19 +34,20 @@ export class SimpleTokens implements TokenProvider {
     return this.#holders.size;
   }
 
-  indexOf(token: string): number | null {
+  indexOf(token: string): number {
     const match = /^[^.]*\.(\d{1,15})$/.exec(token);
-    return match === null ? null : Number(match[1]) + 1;
+    return match === null ? 0 : Number(match[1]) + 1;
   }
 
   prefix(): string {
     return tokenPrefix(this.#crypto.randomBytes(PREFIX_BYTES));
   }
 
-  assign(username: string, prefix: string, index: number): string {
+  assign(login: Login, prefix: string, index: number): string {
+    const { username } = login;
     const token = `${prefix}.${index - 1}`;
     this.#drop(token);
-    this.#holders.set(token, { username, until: this.#clock.now() + this.#ttlMs });
+    this.#holders.set(token, { login, until: this.#clock.now() + this.#ttlMs });
     let tokens = this.#byUser.get(username);
     if (tokens === undefined) this.#byUser.set(username, (tokens = new Set()));
     tokens.add(token);
@@ -54,13 +55,14 @@ export class SimpleTokens implements TokenProvider {
     return token;
   }
 
-  /** Returns the token's user, and extends the token. */
-  identify(token: string, revision: number, onRefusal?: (reason: string) => void): Identity | null {
+  /** Also extends the token. */
+  verify(token: string): Login | string {
     const holder = this.#holders.get(token);
     const now = this.#clock.now();
     if (holder === undefined || holder.until <= now) {
-      onRefusal?.('the token is unknown: it has expired, its user has changed, or this member has restarted');
-      return null;
+      return this.indexOf(token) === 0
+        ? 'the token is malformed: it is not a simple token'
+        : 'the token is unknown: it has expired, or this member has restarted';
     }
     const until = now + this.#ttlMs;
     // Move a token at most once a second. V8's Map keeps deleted entries in their bucket for a long time, so a move at every request
@@ -70,7 +72,7 @@ export class SimpleTokens implements TokenProvider {
       this.#holders.set(token, holder);
     }
     holder.until = until;
-    return { username: holder.username, revision };
+    return holder.login;
   }
 
   tick(now: number): void {
@@ -78,11 +80,6 @@ export class SimpleTokens implements TokenProvider {
       if (holder.until > now) break;
       this.#drop(token);
     }
-  }
-
-  userInvalidated(name: string): void {
-    for (const token of this.#byUser.get(name) ?? []) this.#holders.delete(token);
-    this.#byUser.delete(name);
   }
 
   authDisabled(): void {
@@ -94,9 +91,9 @@ export class SimpleTokens implements TokenProvider {
     const holder = this.#holders.get(token);
     if (holder === undefined) return;
     this.#holders.delete(token);
-    const tokens = this.#byUser.get(holder.username);
+    const tokens = this.#byUser.get(holder.login.username);
     tokens?.delete(token);
-    if (tokens?.size === 0) this.#byUser.delete(holder.username);
+    if (tokens?.size === 0) this.#byUser.delete(holder.login.username);
   }
 }
 

@@ -4,6 +4,12 @@ export interface Identity {
   readonly revision: number;
 }
 
+/** What a token says about the login that has issued it. */
+export interface Login extends Identity {
+  /** Digest of the user's password hash at the login. Null if the user has no password, or if Keel has not issued the token. */
+  readonly digest: string | null;
+}
+
 /** Caller without a token or certificate name. */
 export const NOBODY: Identity = Object.freeze({ username: '', revision: 0 });
 
@@ -30,23 +36,12 @@ export type AuthRefusal =
   | 'invalid-management'
   | 'invalid-token';
 
-/** Changes that invalidate tokens. */
-export interface TokenEvents {
-  /** The user was deleted or has a new password: its tokens become invalid. */
-  userInvalidated(name: string): void;
-  authDisabled(): void;
-}
-
-/** Makes and checks tokens: simple ones or JSON Web Tokens. */
-export interface TokenProvider extends TokenEvents {
-  /** Returns the index that this member must apply before it knows the token, or null if the token is not valid. */
-  indexOf(token: string): number | null;
-  /**
-   * Returns the token's user and auth revision; null if the token is invalid or expired.
-   * @param revision current auth revision, which simple tokens always have
-   * @param onRefusal gets the reason for a null. It is one of a few fixed texts, with nothing from the token.
-   */
-  identify(token: string, revision: number, onRefusal?: (reason: string) => void): Identity | null;
+/** Makes and verifies tokens: simple ones or JSON Web Tokens. Whether a token's login still stands is decided in logins.ts. */
+export interface TokenProvider {
+  /** Returns the index that this member must apply before it knows the token, or 0. */
+  indexOf(token: string): number;
+  /** Returns the token's login, or the reason to reject the token. That is one of a few fixed texts, with nothing from the token. */
+  verify(token: string): Login | string;
   /** Makes the part of a new token that goes through the log to every member, or ''. */
   prefix(): string;
   /**
@@ -54,7 +49,8 @@ export interface TokenProvider extends TokenEvents {
    * @param wanted whether the call waits on this member
    * @returns the token if wanted; null if this member has no key to sign it
    */
-  assign(username: string, prefix: string, index: number, revision: number, wanted: boolean): string | null;
+  assign(login: Login, prefix: string, index: number, wanted: boolean): string | null;
+  authDisabled(): void;
   /** @param now ms, monotonic */
   tick(now: number): void;
 }

@@ -59,7 +59,7 @@ export interface StartOptions {
   readonly extensiveMetrics?: boolean;
   /** Interval of progress notifications of watchers, ms. Default 10 minutes. */
   readonly watchProgressNotifyMs?: number;
-  /** Ends a watcher when its user loses READ on the watched range. Default false, as in etcd. */
+  /** Ends an open stream when its caller loses access. Default true. With false, the stream goes on as in etcd. */
   readonly authRecheckWatches?: boolean;
   /** --client-limits: permanent rate limits in requests per second, such as `user:ann=100,address:10.0.0.7=0`. Default '': none. */
   readonly clientLimits?: string;
@@ -98,7 +98,7 @@ export const TRACING_DEFAULTS = { address: 'localhost:4317', serviceName: 'etcd'
 export const moved = {
   listenPeerUrls: [server.DEFAULT_PEER_URL] as readonly string[],
   watchProgressNotifyMs: 600_000,
-  authRecheckWatches: false,
+  authRecheckWatches: true,
   warningUnaryMs: 300,
   auditLogPath: '',
 };

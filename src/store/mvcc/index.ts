@@ -14,3 +14,4 @@ export { type MvccStore, openMvcc } from './store.js';
 export type * from './types.js';
 export type { WatchHub } from './watch/watch-hub.js';
 export type { WatchStream } from './watch/watch-stream.js';
+export type { Watcher } from './watch/watcher.js';

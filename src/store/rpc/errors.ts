@@ -133,6 +133,10 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_INVALID_AUTH_TOKEN: etcd(Code.UNAUTHENTICATED, 'invalid auth token'),
   ERR_INVALID_AUTH_MGMT: etcd(Code.INVALID_ARGUMENT, 'invalid auth management'),
   ERR_AUTH_OLD_REVISION: etcd(Code.INVALID_ARGUMENT, 'revision of auth store is old'),
+  ERR_UNKNOWN_PERMISSION_TYPE: {
+    code: Code.INVALID_ARGUMENT,
+    message: 'keel: the permission has an unknown type; use READ (0), WRITE (1) or READWRITE (2)',
+  },
   ERR_NARROWING_GRANT: {
     code: Code.FAILED_PRECONDITION,
     message:

@@ -1,7 +1,7 @@
 import type { LimitRule } from '../../base/store/client-limits.js';
 import { AssertionError } from '../../base/util/assert.js';
 import { CallTable } from '../../base/util/collections/call-table.js';
-import type { Env, Tracer } from '../../base/util/interfaces/env.js';
+import type { Env, Timers, Tracer } from '../../base/util/interfaces/env.js';
 import { nullLogger } from '../../base/util/interfaces/log.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { decodeRequest, Health, KV, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
@@ -43,7 +43,7 @@ import { watchRoutes } from './services/watch.js';
 export interface RouterOptions {
   /** --watch-progress-notify-interval, ms. */
   readonly watchProgressMs: number;
-  /** --auth-recheck-watches; default false */
+  /** --auth-recheck-watches; default true */
   readonly recheckWatches?: boolean;
   /** --client-failover; default true */
   readonly clientFailover?: boolean;
@@ -174,7 +174,7 @@ export class Router implements StreamContext {
       call.member = this.#member;
       call.env = this.responseEnv;
       this.#startSpan(route.rpc, call);
-      call.identity = this.#member.guard.identityOf(call, 'unary');
+      call.identity = this.#member.guard.identityOf(call);
       call.meter = new CallMeter(this.#traffic, route.rpc, call);
       const request = decodeRequest(route.rpc.request, call.request) as never;
       call.decoded = request;
@@ -221,7 +221,7 @@ export class Router implements StreamContext {
     try {
       call.member = this.#member;
       this.#startSpan(route.rpc, call);
-      call.identity = this.#member.guard.identityOf(call, 'stream');
+      call.identity = this.#member.guard.identityOf(call);
       const trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
       call.trace = trace;
       const refused = this.#stopped
@@ -303,7 +303,11 @@ export class Router implements StreamContext {
   };
 
   get recheckWatches(): boolean {
-    return this.#options.recheckWatches ?? false;
+    return this.#options.recheckWatches ?? true;
+  }
+
+  get timers(): Timers {
+    return this.#env.timers;
   }
 
   /** Returns the interval plus up to 10 %, so that not all streams are notified at once. */

@@ -1,5 +1,5 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
-import type { Identity } from '../auth/index.js';
+import type { Login } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
 import type { MemberMetrics } from './metrics.js';
@@ -144,16 +144,18 @@ export interface AuthGuard {
   asUser(ctx: CallContext, refused: Refused, go: () => void): void;
   asRoot(ctx: CallContext, refused: Refused, go: () => void): void;
   /** Requires READ on a range. */
-  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void;
+  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: () => void): void;
   /** @param keys whether the leases' keys are listed too, which requires READ on each */
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
-  /** Whether the current users and roles let a user read a range. Used to check open watchers again. */
-  mayStillRead(username: string, key: string, rangeEnd: string): boolean;
+  /** Returns why the caller of an open call may not read a range now, or null if it may. */
+  refusalToRead(ctx: CallContext, key: string, rangeEnd: string): ServerError | null;
+  /** The same for the role root. */
+  refusalToAdminister(ctx: CallContext): ServerError | null;
   hasUser(username: string): boolean;
   /** Whether a user has the role root. */
   isRoot(username: string): boolean;
   /** Finds out who makes a call. The router asks once, and keeps the result in the call's `identity`. */
-  identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity;
+  identityOf(ctx: CallContext): CallIdentity;
   /** User name of the caller; '' if anonymous, or while auth is disabled. */
   nameOf(ctx: CallContext): string;
   /** Calls back after each change of users and roles, until `end` is called. */
@@ -169,8 +171,8 @@ export interface CallIdentity {
   readonly user: string;
   /** The token is from a login that this member has not applied yet, so `user` is still empty. */
   readonly isPending: boolean;
-  /** Returns the caller for a permission check at this auth revision, or null if the caller's token must be verified again. */
-  provenAt(authRevision: number): Identity | null;
+  /** The login of the token, if it stood when the call began. Permission checks use it instead of the token, which may expire meanwhile. */
+  readonly login: Login | null;
 }
 
 export interface AuthApi {

@@ -8,28 +8,25 @@ import { Cluster, withCluster } from '../../support/servers/cluster.js';
 import { describeStores } from '../../support/servers/stores.js';
 import { FaultyLine } from '../faulty-line.js';
 
-it('a live map stops as soon as its permission is revoked if the member has --auth-recheck-watches (M6)', () =>
-  withCluster(
-    { kind: 'keel', size: 1, flags: ['--auth-recheck-watches', '--bcrypt-cost=4'] },
-    async ({ endpoints }) => {
-      await using root = new KeelClient({ endpoints, auth: { name: 'root', password: 'secret' } });
-      await using ann = new KeelClient({ endpoints, auth: { name: 'ann', password: 'secret' } });
-      for (const name of ['root', 'ann']) {
-        await root.auth.userAdd(name, 'secret');
-        await root.auth.roleAdd(name);
-        await root.auth.userGrantRole(name, name);
-      }
-      await root.auth.roleGrantPermission('ann', 'read', 'config/', { prefix: true });
-      await root.auth.enable();
-      const map = await ann.text().live('config/');
-      await Promise.all([once(map, 'change'), root.put('config/a', '')]);
-      const [[error]] = await Promise.all([
-        once(map, 'error'),
-        root.auth.roleRevokePermission('ann', 'config/', { prefix: true }),
-      ]);
-      expect(error.code).toBe('ERR_PERMISSION_DENIED');
-    },
-  ));
+it('a live map stops when its permission is revoked (M6)', () =>
+  withCluster({ kind: 'keel', size: 1, flags: ['--bcrypt-cost=4'] }, async ({ endpoints }) => {
+    await using root = new KeelClient({ endpoints, auth: { name: 'root', password: 'secret' } });
+    await using ann = new KeelClient({ endpoints, auth: { name: 'ann', password: 'secret' } });
+    for (const name of ['root', 'ann']) {
+      await root.auth.userAdd(name, 'secret');
+      await root.auth.roleAdd(name);
+      await root.auth.userGrantRole(name, name);
+    }
+    await root.auth.roleGrantPermission('ann', 'read', 'config/', { prefix: true });
+    await root.auth.enable();
+    const map = await ann.text().live('config/');
+    await Promise.all([once(map, 'change'), root.put('config/a', '')]);
+    const [[error]] = await Promise.all([
+      once(map, 'error'),
+      root.auth.roleRevokePermission('ann', 'config/', { prefix: true }),
+    ]);
+    expect(error.code).toBe('ERR_PERMISSION_DENIED');
+  }));
 
 describeStores('client with a user', (kind) => {
   let cluster: Cluster;

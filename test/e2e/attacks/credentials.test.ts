@@ -87,11 +87,10 @@ beforeAll(async () => {
           `--client-crl-file=${revokedNow}`,
           '--client-cert-allowed-cn=honest,app',
           `--auth-token=jwt,sign-method=RS256,priv-key=${join(ca.dir, 'jwt.key')},pub-key=${join(ca.dir, 'jwt.pub')},ttl=5m`,
-          '--auth-recheck-watches=true',
         ],
       }),
     ),
-    Cluster.start(inspectable({ flags: ['--auth-token-ttl=5'] })),
+    Cluster.start(inspectable({ flags: ['--auth-token-ttl=5', '--auth-recheck-watches=false'] })),
   ]);
   caller = new RawClient(victim.first.endpoint, credentialsOf(certs.good));
   byEtcdsRule = new RawClient(relaxed.first.endpoint);
@@ -346,8 +345,8 @@ describe('key permissions under attack', () => {
 });
 
 test.each([
-  ['ends with --auth-recheck-watches', true],
-  ["goes on by etcd's rule", false],
+  ['ends', true],
+  ['goes on with --auth-recheck-watches=false', false],
 ] as const)('a watch whose permission is revoked %s', async (_, ends) => {
   const one = ends ? caller : byEtcdsRule;
   await one.login('root', 'r');

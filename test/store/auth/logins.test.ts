@@ -118,8 +118,9 @@ test('the number of waiting logins is bounded, and a member that stops refuses t
 
 test('a user who logs in without end loses its oldest tokens, and no other user does', () => {
   const tokens = new SimpleTokens(1000, { now: () => 0 }, { randomBytes: Buffer.alloc });
-  const ofBob = tokens.assign('bob', 'b', 1);
-  const ofAnn = times(100_001, (i) => tokens.assign('ann', 'a', i + 2));
-  const users = [ofBob, ofAnn[0]!, ofAnn[1]!].map((token) => tokens.identify(token, 1)?.username);
-  expect(users).toEqual(['bob', undefined, 'ann']);
+  const [ann, bob] = ['ann', 'bob'].map((username) => ({ username, revision: 1, digest: null }));
+  const ofBob = tokens.assign(bob!, 'b', 1);
+  const ofAnn = times(100_001, (i) => tokens.assign(ann!, 'a', i + 2));
+  const logins = [ofBob, ofAnn[0]!, ofAnn[1]!].map((token) => tokens.verify(token));
+  expect(logins).toEqual([bob, expect.stringContaining('unknown'), ann]);
 });

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { WatchRequest } from '../../../src/base/wire/index.js';
-import { Auth, Election, KV, Lock, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import { Auth, KV, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
 import type { MemberConfig } from '../../../src/index.js';
 import { RawClient } from '../../support/clients/raw-client.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { perm, put, READ, READWRITE, range, WRITE } from './support/story.js';
+import { perm, put, READ, range, WRITE } from './support/story.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-auth-'));
 const open: (() => Promise<void> | void)[] = [];
@@ -51,8 +51,8 @@ const watch = (key: string): WatchRequest => ({
 });
 
 describe('an open watch after its user lost the permission', () => {
-  it('stays open by default, as in etcd', async () => {
-    const { caller } = await start();
+  it('stays open with --auth-recheck-watches=false, as in etcd', async () => {
+    const { caller } = await start({ authRecheckWatches: false });
     const tap = caller.stream(Watch.Watch, 'alice');
     tap.send(watch('a'));
     expect(await tap.next()).toMatchObject({ created: true, canceled: false });
@@ -60,27 +60,6 @@ describe('an open watch after its user lost the permission', () => {
     await caller.ask(KV.Put, put('a'), 'root');
     expect((await tap.next())?.events.length).toBe(1);
     tap.close();
-  });
-
-  it('ends with --auth-recheck-watches, and others stay open', async () => {
-    const { caller } = await start({ authRecheckWatches: true });
-    const [alice, root] = [caller.stream(Watch.Watch, 'alice'), caller.stream(Watch.Watch, 'root')];
-    for (const tap of [alice, root]) {
-      tap.send(watch('a'));
-      expect(await tap.next()).toMatchObject({ created: true, canceled: false });
-    }
-    await caller.ask(Auth.RoleAdd, { name: 'unrelated' }, 'root');
-    await caller.ask(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
-    expect(await alice.next()).toMatchObject({
-      canceled: true,
-      created: false,
-      cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
-    });
-    await caller.ask(KV.Put, put('a'), 'root');
-    expect((await root.next())?.events.length).toBe(1);
-    expect(await alice.next(100)).toBe(undefined);
-    alice.close();
-    root.close();
   });
 
   const [role, key, rangeEnd] = ['reader', 'a', 'c'];
@@ -93,9 +72,8 @@ describe('an open watch after its user lost the permission', () => {
       (caller) => caller.ask(Auth.RoleGrantPermission, { name: role, perm: perm(WRITE, key, rangeEnd) }, 'root'),
       ['x'],
     ],
-    ['is deleted', (caller) => caller.ask(Auth.UserDelete, { name: 'alice' }, 'root'), []],
   ])('ends on every stream, however many watches it has, if the user %s', async (_, revoke, stillReadable) => {
-    const { caller } = await start({ authRecheckWatches: true });
+    const { caller } = await start();
     await caller.ask(Auth.RoleAdd, { name: 'other' }, 'root');
     await caller.ask(Auth.RoleGrantPermission, { name: 'other', perm: perm(READ, 'x') }, 'root');
     await caller.ask(Auth.UserGrantRole, { user: 'alice', role: 'other' }, 'root');
@@ -119,45 +97,9 @@ describe('an open watch after its user lost the permission', () => {
   });
 });
 
-describe('a waiting Lock or Observe after its user lost the permission', () => {
-  /** Alice waits behind root's lock and follows root's election; then she loses her role. */
-  async function revoked(authRecheckWatches: boolean) {
-    const { caller } = await start({ authRecheckWatches });
-    const all = { name: 'reader', perm: perm(READWRITE, 'b/', 'b0') };
-    await caller.ask(Auth.RoleGrantPermission, all, 'root');
-    await caller.ask(Lock.Lock, { name: 'b/lock' }, 'root');
-    const won = await caller.ask(Election.Campaign, { name: 'b/post', value: Buffer.from('1') }, 'root');
-    const leader = won.ok ? won.value.leader : null;
-    const observed = caller.stream(Election.Observe, 'alice');
-    observed.send({ name: 'b/post' });
-    expect((await observed.next())?.kv?.value.toString()).toBe('1');
-    const waiting = caller.ask(Lock.Lock, { name: 'b/lock' }, 'alice');
-    const isWaiting = async () => {
-      const found = await caller.ask(KV.Range, { key: 'b/lock/', rangeEnd: 'b/lock0' }, 'root');
-      return found.ok && found.value.count === 2;
-    };
-    while (!(await isWaiting())) await new Promise((resolve) => setTimeout(resolve, 10));
-    await caller.ask(Auth.UserRevokeRole, { name: 'alice', role: 'reader' }, 'root');
-    await caller.ask(Election.Proclaim, { leader, value: Buffer.from('2') }, 'root');
-    return { observed, waiting };
-  }
-
-  it('continues by default, as in etcd', async () => {
-    const { observed } = await revoked(false);
-    expect((await observed.next())?.kv?.value.toString()).toBe('2');
-  });
-
-  it('ends with --auth-recheck-watches', async () => {
-    const { observed, waiting } = await revoked(true);
-    await expect(observed.next()).rejects.toThrow(new Error('2 election: observe closed early'));
-    const text = '2 rpc error: code = PermissionDenied desc = etcdserver: permission denied';
-    expect(await waiting).toEqual({ ok: false, text });
-  });
-});
-
 describe('JSON Web Tokens', () => {
   it.each(['RS256', 'PS384', 'ES256', 'EdDSA', 'HS512'])(
-    '%s tokens are issued, verified, and invalidated by an auth change',
+    '%s tokens are issued, verified, and invalidated by a new password',
     async (method) => {
       const [file, secret] = keyFile(method);
       const { caller } = await start({ authToken: `jwt,sign-method=${method},priv-key=${file},ttl=1m` });
@@ -203,9 +145,11 @@ describe('JSON Web Tokens', () => {
         expect(await ask({ exp: claims.exp, username: 'alice' })).toBe(false);
       }
       await caller.ask(Auth.RoleAdd, { name: 'new' }, 'root');
+      expect((await caller.ask(KV.Range, range('a'), 'alice')).ok).toBe(true);
+      await caller.ask(Auth.UserChangePassword, { name: 'alice', password: 'a' }, 'root');
       expect(await caller.ask(KV.Range, range('a'), 'alice')).toEqual({
         ok: false,
-        text: '3 etcdserver: revision of auth store is old',
+        text: '16 etcdserver: invalid auth token',
       });
       expect(await caller.login('alice', 'a')).toBe('OK');
       expect((await caller.ask(KV.Range, range('a'), 'alice')).ok).toBe(true);

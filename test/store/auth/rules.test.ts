@@ -158,38 +158,34 @@ describe('the auth store', () => {
 });
 
 describe('simple tokens', () => {
-  it('are extended by use, and end with their user', () => {
+  const login = { username: 'u', revision: 5, digest: 'd' };
+
+  it('are extended by use', () => {
     let now = 0;
     const tokens = new SimpleTokens(1000, { now: () => now }, { randomBytes: (n) => Buffer.alloc(n, 3) });
-    const token = tokens.assign('u', tokens.prefix(), 7);
+    const token = tokens.assign(login, tokens.prefix(), 7);
     // An etcd that applies the same entry makes the same token.
     expect(token).toBe(`${'d'.repeat(16)}.6`);
     expect([tokens.indexOf(token), tokens.indexOf('x'), tokens.indexOf('a.b'), tokens.indexOf('a.1.2')]).toEqual([
-      7,
-      null,
-      null,
-      null,
+      7, 0, 0, 0,
     ]);
     now = 900;
-    expect(tokens.identify(token, 5)).toEqual({ username: 'u', revision: 5 });
+    expect(tokens.verify(token)).toBe(login);
     now = 1800;
     tokens.tick(now);
-    expect(tokens.identify(token, 6)?.revision).toBe(6);
+    expect(tokens.verify(token)).toBe(login);
     now = 2800;
-    expect(tokens.identify(token, 6)).toBe(null);
+    expect(tokens.verify(token)).toContain('expired');
     tokens.tick(now);
     expect(tokens.size).toBe(0);
-    const other = tokens.assign('u', 'p', 8);
-    tokens.userInvalidated('u');
-    expect(tokens.identify(other, 6)).toBe(null);
   });
 
   it('are forgotten when they expire, although an older one is in constant use', () => {
     let now = 0;
     const tokens = new SimpleTokens(5000, { now: () => now }, { randomBytes: (n) => Buffer.alloc(n, 3) });
-    const used = tokens.assign('u', 'p', 7);
-    tokens.assign('u', 'q', 8);
-    for (; now <= 6000; now += 100) expect(tokens.identify(used, 1)).not.toBe(null);
+    const used = tokens.assign(login, 'p', 7);
+    tokens.assign(login, 'q', 8);
+    for (; now <= 6000; now += 100) expect(tokens.verify(used)).toBe(login);
     tokens.tick(now);
     expect(tokens.size).toBe(1);
   });

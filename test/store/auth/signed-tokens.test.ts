@@ -36,7 +36,7 @@ describe('a token that another program signs', () => {
     const token = signed({ username: 'root', revision: 1, ...claims });
     const isValidAt = (ms: number): boolean => {
       now = ms;
-      return tokens.identify(token) !== null;
+      return typeof tokens.verify(token) !== 'string';
     };
     const times = [999, 1000, 1999, 2000, 1e12];
     expect(times.filter(isValidAt)).toEqual(expected);

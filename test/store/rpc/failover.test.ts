@@ -188,9 +188,9 @@ describe('a member without a leader', () => {
     const guard: AuthGuard = {
       ...OPEN,
       enabled: true,
-      identityOf: () => ({ ...ANONYMOUS, provenAt: () => null, isPending: true }),
+      identityOf: () => ({ ...ANONYMOUS, isPending: true }),
       toRead: (_key, _end, _ctx, refused, go) => {
-        check = { refused, go: () => go({ username: 'app', revision: 1 }) };
+        check = { refused, go };
       },
     };
     const timeOut = () => check.refused.fail(new ServerError('ERR_INVALID_AUTH_TOKEN'));

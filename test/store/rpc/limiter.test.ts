@@ -108,7 +108,7 @@ test('a user whose login this member has not applied yet does not slip past its 
   let user: string | null = null;
   let applied = (): void => {};
   const { timers, read } = setUp(['user:ann=0'], {
-    identityOf: () => new PendingCaller(() => user),
+    identityOf: () => new PendingCaller(() => (user === null ? null : new KnownCaller(user))),
     asUser: (_ctx: CallContext, _refused: Refused, go: () => void) => {
       applied = go;
     },

@@ -78,7 +78,7 @@ export const PROGRAMS: readonly ClientProgram[] = [
     name: 'java',
     library: 'jetcd',
     tools: ['java', 'javac', 'mvn'],
-    install: () => [JARS, ['javac', '-cp', join('lib', '*'), 'Load.java', 'Limits.java']],
+    install: () => [JARS, ['javac', '-cp', join('lib', '*'), 'Load.java', 'Limits.java', 'Follow.java']],
     run: (folder) => inJava(folder, 'Load'),
   },
   {

@@ -103,11 +103,10 @@ export const MANUAL_BUGS: readonly GateBug[] = [
   },
   {
     name: 'recheck-ends-one-watch',
-    effect:
-      'the second watch of a stream goes on after its user has lost the permission, despite --auth-recheck-watches',
-    file: 'src/store/rpc/services/watch-permits.ts',
-    from: 'refusedReason(SERVER_STATUS.ERR_PERMISSION_DENIED));',
-    to: 'refusedReason(SERVER_STATUS.ERR_PERMISSION_DENIED));\n        return;',
+    effect: 'the second watch of a stream goes on after its user has lost the permission',
+    file: 'src/store/rpc/streaming/stream-access.ts',
+    from: 'for (const source of lost) {\n      this.#paused.set',
+    to: 'for (const source of lost.slice(0, 1)) {\n      this.#paused.set',
     test: 'test/store/auth/member.test.ts',
     title: 'however many watches it has, if the user loses its role',
   },

@@ -8,8 +8,11 @@ import { REPO_ROOT } from '../programs/binaries.js';
 import { until } from '../time/until.js';
 
 export interface GoCommand {
-  /** `replay` is a short watch for the key's first event. `lock` reports `turn` each time that it has held the lock. */
-  readonly op: 'put' | 'get' | 'serializable' | 'members' | 'renew' | 'session' | 'watch' | 'replay' | 'lock';
+  /**
+   * `replay` is a short watch for the key's first event. `lock` reports `turn` each time that it has held the lock.
+   * `hold` puts the key with a lease of 20 s, which the client keeps alive.
+   */
+  readonly op: 'put' | 'get' | 'serializable' | 'members' | 'renew' | 'session' | 'hold' | 'watch' | 'replay' | 'lock';
   readonly key?: string;
   readonly value?: string;
   /** Default: no deadline. */

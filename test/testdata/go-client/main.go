@@ -77,6 +77,11 @@ func (c command) run(client *clientv3.Client) (err error) {
 			c.report("created")
 			<-session.Done()
 		}
+	case "hold":
+		var session *concurrency.Session
+		if session, err = concurrency.NewSession(client, concurrency.WithTTL(20)); err == nil {
+			_, err = client.Put(ctx, c.Key, c.Value, clientv3.WithLease(session.Lease()))
+		}
 	case "lock":
 		err = c.takeTurns(ctx, client)
 	case "replay":

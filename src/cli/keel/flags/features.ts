@@ -210,7 +210,7 @@ export const OWN = group('Keel', [
     'auth-recheck-watches',
     'bool',
     { option: 'authRecheckWatches' },
-    'End an open watch when its user loses read permission for its range.',
+    'End an open watch, Observe, Lock, Campaign or snapshot when its caller loses access. With false, it goes on as in etcd.',
   ],
   [
     'client-failover',

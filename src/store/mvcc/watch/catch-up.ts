@@ -116,7 +116,7 @@ export class CatchUp implements LargeRevisionOwner {
 
   #advance(watcher: Watcher): number {
     const { roster, plans, log, space, revision } = this.#hub;
-    if (watcher.next > revision || watcher.stream.full) {
+    if (watcher.next > revision || !watcher.takesEvents) {
       roster.move(watcher, watcher.next > revision ? 'live' : 'blocked');
       return 0;
     }
@@ -172,8 +172,8 @@ export class CatchUp implements LargeRevisionOwner {
   }
 
   #deliver(watcher: Watcher, chunk: EventChunk): void {
-    // During a fetch, the watcher may have been cancelled, or another watcher may have filled its stream.
-    if (watcher.state !== 'behind' || watcher.stream.full) return;
+    // During a fetch, the watcher may have been cancelled or paused, or another watcher may have filled its stream.
+    if (watcher.state !== 'behind' || !watcher.takesEvents) return;
     const { delivery, plans, roster, revision } = this.#hub;
     delivery.deliver(watcher, chunk);
     plans.dropPassed(watcher);

@@ -58,7 +58,7 @@ export class Delivery {
   deliver(watcher: Watcher, { changes, upTo, large }: EventChunk): void {
     const { stream, id } = watcher;
     assert(watcher.state === 'live' || watcher.state === 'behind', 'watch: events for a watcher that takes none');
-    assert(!stream.full, 'watch: events for a full stream');
+    assert(watcher.takesEvents, 'watch: events for a full stream or a paused watcher');
     // Preallocate: V8 reserves 17 slots at the first push, and most responses have one event.
     const events = new Array<Buffer>(changes.length);
     let length = 0;

@@ -316,6 +316,6 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
 }
 
 /** Checks the events too, because a watcher created after the apply may want previous rows that were not recorded. */
-function canTakeNow({ stream, prevKv }: Watcher, changes: readonly RecordedChange[]): boolean {
-  return !stream.full && changes.every((change) => change.hasEvent(prevKv));
+function canTakeNow({ takesEvents, prevKv }: Watcher, changes: readonly RecordedChange[]): boolean {
+  return takesEvents && changes.every((change) => change.hasEvent(prevKv));
 }

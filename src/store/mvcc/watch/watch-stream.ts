@@ -22,7 +22,7 @@ export interface StreamHub {
   forget(stream: WatchStream): void;
 }
 
-/** Watchers of one client stream. W1 to W14 are the watch rules of DESIGN.md. */
+/** Watchers of one client stream. W1 to W15 are the watch rules of DESIGN.md. */
 export class WatchStream implements WatcherStream {
   readonly sink: WatchSink;
   /** Watchers by id, including those that a compaction ended and the client has not cancelled. */
@@ -120,6 +120,12 @@ export class WatchStream implements WatcherStream {
     for (const watcher of this.blocked) this.#hub.roster.move(watcher, 'behind');
   }
 
+  /** Stops a watcher's events, or lets them go on from where they stopped (W15). */
+  setPaused(watcher: Watcher, isPaused: boolean): void {
+    watcher.isPaused = isPaused;
+    if (watcher.state === 'blocked' && watcher.takesEvents) this.#hub.roster.move(watcher, 'behind');
+  }
+
   close(): void {
     if (this.closed) return;
     this.closed = true;
@@ -155,7 +161,9 @@ export class WatchStream implements WatcherStream {
   /** Whether the watcher was sent everything up to the hub's revision, and its start is not above that. */
   #isCurrent(watcher: Watcher): boolean {
     const { revision } = this.#hub;
-    return watcher.state === 'live' && revision >= watcher.startRev && revision + 1 >= watcher.next;
+    return (
+      watcher.state === 'live' && !watcher.isPaused && revision >= watcher.startRev && revision + 1 >= watcher.next
+    );
   }
 
   #stop(watcher: Watcher): void {

@@ -6,7 +6,7 @@ import type { WatchPart, WatchSink } from '../types.js';
 /**
  *    live <----> behind <----> blocked        live      gets each revision as it is applied
  *                  ^                          behind    takes turns with others to catch up
- *                  `---------> waiting        blocked   is behind, and its stream is full
+ *                  `---------> waiting        blocked   is behind, and is paused or its stream is full
  *                                             waiting   is behind, and there is no memory to plan its events
  *    cancelled, from any state                cancelled gets nothing any more
  */
@@ -49,6 +49,8 @@ export class Watcher {
   compactRev: number;
   /** Nothing was sent since the last progress tick. */
   idle = true;
+  /** The watcher gets nothing for now, as if its stream were full (W15). Only its stream changes this. */
+  isPaused = false;
 
   constructor(
     stream: WatcherStream,
@@ -70,6 +72,15 @@ export class Watcher {
     this.next = req.startRevision === 0 ? store.currentRev + 1 : req.startRevision;
     this.resumeRev = req.startRevision === 0 ? store.currentRev : req.startRevision;
     this.compactRev = store.compactRev;
+  }
+
+  get takesEvents(): boolean {
+    return !this.stream.full && !this.isPaused;
+  }
+
+  /** Range end as in a request. */
+  get rangeEnd(): string {
+    return this.end === '' ? '\0' : (this.end ?? '');
   }
 
   /** Range end for a walk over the index, which takes a single key as a range too. */

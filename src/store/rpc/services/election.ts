@@ -82,12 +82,12 @@ class CampaignCall extends Waiter<CampaignRequest> {
     this.end(status);
   }
 
-  protected abandon(): void {
+  protected abandon(requests = this.afterwards(), done = (): void => {}): void {
     const candidacy = this.#candidacy;
-    if (candidacy === null) return;
+    if (candidacy === null) return done();
     this.#candidacy = null;
     const { key, rev } = candidacy;
-    this.afterwards().txn(createdAt(key, rev), [deleteOp(key)], [], () => {});
+    requests.txn(createdAt(key, rev), [deleteOp(key)], [], done);
   }
 }
 

@@ -118,6 +118,6 @@ export class KeepAliveCall implements StreamHandlers {
 /** Context without the stream's deadline: each renewal has the member's own timeout. */
 const NO_DEADLINE: CallContext = { deadline: 0 };
 
-function withoutDeadline({ token, certificateName, remote }: CallContext): CallContext {
-  return { deadline: 0, token, certificateName, remote };
+function withoutDeadline({ token, certificateName, remote, identity }: CallContext): CallContext {
+  return { deadline: 0, token, certificateName, remote, identity };
 }

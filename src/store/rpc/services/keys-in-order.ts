@@ -15,16 +15,13 @@ import {
   SortOrder,
   SortTarget,
   TargetUnion,
-  WatchCreateRequest,
 } from '../../../base/wire/index.js';
-import type { DeleteRangeResult, TxnResult, WatchPart, WatchSink, WatchStream } from '../../mvcc/index.js';
+import type { DeleteRangeResult, TxnResult } from '../../mvcc/index.js';
 import { checkDeleteRange, checkTxn } from '../../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../../server/index.js';
-import { GRANT_COST, txnCost } from '../../server/index.js';
+import { GRANT_COST, INTERNAL_CALL, txnCost } from '../../server/index.js';
 import type { Status } from '../errors.js';
 import { CHECK_STATUS, Code, statusOf } from '../errors.js';
-import type { StreamContext } from './route.js';
-import { WatchPermits } from './watch-permits.js';
 
 /*
  * The requests behind Lock and Election. They are the same that etcd's client library sends, but are made on the member itself. Each
@@ -66,17 +63,20 @@ export class KeyRequests {
     this.#member = member;
     // Leave out the call's `delivery`, since these requests need whole responses instead of chunks.
     const { deadline, token, certificateName, remote, identity, meter } = context;
-    this.#context = {
-      deadline,
-      token,
-      certificateName,
-      remote,
-      identity,
-      meter,
-      get isOver() {
-        return context.isOver;
-      },
-    };
+    this.#context =
+      context === INTERNAL_CALL
+        ? context
+        : {
+            deadline,
+            token,
+            certificateName,
+            remote,
+            identity,
+            meter,
+            get isOver() {
+              return context.isOver;
+            },
+          };
     this.#refuse = refuse;
   }
 
@@ -176,56 +176,4 @@ export function rowOf(result: TxnResult, part: number): KeyValue | null {
   const found = result.parts[part];
   if (found?.kind !== OpKind.RANGE || found.kvs[0] === undefined) return null;
   return decodeKeyValue(found.kvs[0]);
-}
-
-/** Member and caller of a watch. */
-export interface WatchContext {
-  readonly member: MemberApi;
-  readonly call: CallContext;
-  readonly context: Pick<StreamContext, 'recheckWatches'>;
-}
-
-/** Watcher on the member itself. The listener receives events, and the cancellation by a compaction or a lost permission. */
-export class KeyWatch implements WatchSink {
-  readonly #stream: WatchStream;
-  readonly #permits: WatchPermits | null;
-  readonly #listener: (part: WatchPart, watch: KeyWatch) => boolean;
-  #done = false;
-
-  /** @param listener returns false to pause the events until `resume` */
-  constructor(
-    { member, call, context }: WatchContext,
-    range: { key: string; rangeEnd: string },
-    startRevision: number,
-    listener: (part: WatchPart, watch: KeyWatch) => boolean,
-  ) {
-    this.#listener = listener;
-    this.#stream = member.watch.openStream(this, {});
-    this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#stream) : null;
-    const id = this.#stream.create({ ...WatchCreateRequest.make(), ...range, startRevision });
-    if (id !== null) this.#permits?.add(id, { username: member.guard.nameOf(call), ...range });
-  }
-
-  send(part: WatchPart): boolean {
-    return part.created || this.#done ? true : this.#listener(part, this);
-  }
-
-  /** Closes the watch from within its listener. The close is deferred and followed by `next`, unless the watch was closed meanwhile. */
-  leave(defer: (fn: () => void) => void, next: () => void): void {
-    this.#done = true;
-    defer(() => {
-      if (this.#stream.closed) return;
-      this.close();
-      next();
-    });
-  }
-
-  resume(): void {
-    this.#stream.resume();
-  }
-
-  close(): void {
-    this.#permits?.close();
-    this.#stream.close();
-  }
 }

@@ -5,6 +5,7 @@ import type { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
 import { headerOf } from '../header.js';
 import { firstOp, getOp, KeyRequests, putOp, rowOf, sessionKey, unknown } from './keys-in-order.js';
+import type { QueueReader } from './queue-reader.js';
 import type { Route, StreamContext } from './route.js';
 import { stream, unary } from './route.js';
 import { Waiter } from './waiter.js';
@@ -39,13 +40,13 @@ class LockCall extends Waiter<LockRequest> {
       const owner = rowOf(result, 1);
       if (owner === null || owner.createRevision === createRevision) return this.#locked(key, result.revision);
       this.#key = key;
-      this.waitDeletes(this.#name, createRevision - 1, () => this.#verify());
+      this.waitDeletes(this.#name, createRevision - 1, (queue) => this.#verify(queue));
     });
   }
 
   /** Checks that the key still exists: the lease may have expired during the wait. */
-  #verify(): void {
-    this.requests.get(this.#key, (revision, kv) => {
+  #verify(queue: QueueReader): void {
+    queue.get(this.#key, (revision, kv) => {
       if (kv === null) this.end(unknown('mutex: session is expired'));
       else this.#locked(this.#key, revision);
     });
@@ -60,12 +61,12 @@ class LockCall extends Waiter<LockRequest> {
     this.end(status);
   }
 
-  /** Deletes the session's key from the queue. If that fails, the key is deleted when its lease expires. */
-  protected abandon(): void {
+  /** If the request fails, the key is deleted when its lease expires. */
+  protected abandon(requests = this.afterwards(), done = (): void => {}): void {
     const key = this.#key;
-    if (key === '') return;
+    if (key === '') return done();
     this.#key = '';
-    this.afterwards().delete(key, () => {});
+    requests.delete(key, done);
   }
 }
 

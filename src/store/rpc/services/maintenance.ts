@@ -25,7 +25,10 @@ export const maintenanceRoutes: Route[] = [
   unary(Maintenance.HashKV, hashKv, { access: 'root', onLearner: true }),
   downgradeRoute,
   unary(Maintenance.MoveLeader, moveLeader, { access: 'root' }),
-  stream(Maintenance.Snapshot, (member, call) => new SnapshotCall(member, call), { access: 'root', onLearner: true }),
+  stream(Maintenance.Snapshot, (member, call, context) => new SnapshotCall(member, call, context), {
+    access: 'root',
+    onLearner: true,
+  }),
 ];
 
 function alarm(member: MemberApi, request: AlarmRequest, call: UnaryCall): void {

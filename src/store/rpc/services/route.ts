@@ -3,6 +3,7 @@ import type { MemberApi, ServerError } from '../../server/index.js';
 import type { ResponseEnv, StreamCall, StreamHandlers, UnaryCall } from '../call.js';
 import { catchUp } from '../catch-up.js';
 import type { Limiter } from '../interceptors/limits/limiter.js';
+import type { AccessContext } from '../streaming/stream-access.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
@@ -33,11 +34,9 @@ export interface StreamRoute {
 export type Route = UnaryRoute | StreamRoute;
 
 /** Settings and services for the handlers of streams. */
-export interface StreamContext {
+export interface StreamContext extends AccessContext {
   /** Interval between progress notifications of a new watch stream, ms, with random jitter. */
   watchProgressMs(): number;
-  /** --auth-recheck-watches: watchers end when they lose their permission. */
-  readonly recheckWatches: boolean;
   readonly limiter: Limiter;
   readonly responseEnv: ResponseEnv;
   /** Calls `fn` at the end of the turn. */

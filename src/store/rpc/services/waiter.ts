@@ -1,17 +1,14 @@
 import type { Codec, RequestOp } from '../../../base/wire/index.js';
 import { decodeEventField, EventType, WireError } from '../../../base/wire/index.js';
-import type { TxnResult, WatchPart } from '../../mvcc/index.js';
-import type { MemberApi } from '../../server/index.js';
+import type { TxnResult } from '../../mvcc/index.js';
+import type { MemberApi, ServerError } from '../../server/index.js';
+import { INTERNAL_CALL } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
 import type { Status } from '../errors.js';
-import { NO_MESSAGE, OK, SERVER_STATUS, undecodable } from '../errors.js';
-import { createdAt, KeyRequests, KeyWatch, unknown } from './keys-in-order.js';
+import { NO_MESSAGE, OK, SERVER_STATUS, statusOf, undecodable } from '../errors.js';
+import { createdAt, KeyRequests, unknown } from './keys-in-order.js';
+import { QueueReader } from './queue-reader.js';
 import type { StreamContext } from './route.js';
-
-/** Returns the status of a cancelled watch. An empty reason means that a compaction cancelled it. */
-function endOf({ cancelReason }: WatchPart): Status {
-  return unknown(cancelReason === '' ? SERVER_STATUS.ERR_COMPACTED.message : cancelReason);
-}
 
 /**
  * Unary call that may wait long for its response: Lock and Campaign. The transport treats it as a stream, since only streams
@@ -26,9 +23,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
   readonly #codec: Codec<Req>;
   readonly #context: StreamContext;
   #hasRequest = false;
-  /** The key is in the queue, and must be deleted if the client disconnects. */
-  #waits = false;
-  #watch: KeyWatch | null = null;
+  /** Set once the key is in the queue, from which it must be deleted if the client disconnects. */
+  #queue: QueueReader | null = null;
 
   constructor(member: MemberApi, call: StreamCall, context: StreamContext, codec: Codec<Req>) {
     this.member = member;
@@ -39,8 +35,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
   }
 
   protected abstract run(request: Req): void;
-  /** Called when the client disconnects during the wait. */
-  protected abstract abandon(): void;
+  /** Deletes the session's key from the queue, and calls `done` unless the request fails. */
+  protected abstract abandon(requests?: KeyRequests, done?: () => void): void;
 
   onMessage(message: Buffer): void {
     this.#hasRequest = true;
@@ -61,8 +57,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
   onClose(): void {
     const hasGone = !this.over;
     this.over = true;
-    this.#watch?.close();
-    if (hasGone && this.#waits) this.abandon();
+    this.#queue?.close();
+    if (hasGone && this.#queue !== null) this.abandon();
   }
 
   protected reply(response: Buffer): void {
@@ -79,8 +75,8 @@ export abstract class Waiter<Req> implements StreamHandlers {
 
   /** Makes requests in the caller's name that are not cancelled when the call ends. Errors are ignored by default. */
   protected afterwards(refuse: (status: Status) => void = () => {}): KeyRequests {
-    const { token, certificateName, meter } = this.call;
-    return new KeyRequests(this.member, { deadline: 0, token, certificateName, meter }, refuse);
+    const { token, certificateName, identity, meter } = this.call;
+    return new KeyRequests(this.member, { deadline: 0, token, certificateName, identity, meter }, refuse);
   }
 
   /** Called when the member has refused a request. */
@@ -102,24 +98,38 @@ export abstract class Waiter<Req> implements StreamHandlers {
    * deletion wakes one waiter instead of all. If the client has disconnected, deletes the session's own key, unless that key is first in
    * the queue: the session may be retrying its call.
    */
-  protected waitDeletes(name: string, createRevisionMax: number, next: () => void): void {
-    this.#waits = true;
-    const requests = this.over ? this.afterwards() : this.requests;
-    requests.lastBefore(name, createRevisionMax, (revision, kv) => {
-      if (kv === null) return this.over ? undefined : next();
-      if (this.over) return this.abandon();
-      const { member, call } = this;
-      this.#watch = new KeyWatch(
-        { member, call, context: this.#context },
-        { key: kv.key, rangeEnd: '' },
-        revision,
-        (part, watch) => {
-          const gone = part.events.some((event) => decodeEventField(event).type === EventType.DELETE);
-          if (gone) watch.leave(this.#context.defer, () => this.waitDeletes(name, createRevisionMax, next));
-          else if (part.canceled) watch.leave(this.#context.defer, () => this.failed(endOf(part)));
-          return true;
-        },
-      );
+  protected waitDeletes(name: string, createRevisionMax: number, next: (queue: QueueReader) => void): void {
+    if (this.over) return this.#leaveUnlessFirst(name, createRevisionMax);
+    const queue = new QueueReader(this.call, this.#context, name, {
+      failed: (status) => this.failed(status),
+      lostAccess: (err) => this.#endWithoutAccess(err),
     });
+    this.#queue = queue;
+    const wait = (): void =>
+      queue.lastBefore(createRevisionMax, (revision, kv) => {
+        if (kv === null) return next(queue);
+        queue.watch({ key: kv.key, rangeEnd: '' }, revision, (part, leave) => {
+          if (part.events.some((event) => decodeEventField(event).type === EventType.DELETE)) leave(wait);
+          else if (part.canceled) leave(() => this.failed(unknown(SERVER_STATUS.ERR_COMPACTED.message)));
+          return true;
+        });
+      });
+    wait();
+  }
+
+  #leaveUnlessFirst(name: string, createRevisionMax: number): void {
+    this.afterwards().lastBefore(name, createRevisionMax, (_, kv) => {
+      if (kv !== null) this.abandon();
+    });
+  }
+
+  /**
+   * The caller can no longer delete its key, which would block the queue for as long as its lease lives. So the member does, and does so
+   * first, since a client that logs in and repeats its call must not find a key that is about to go.
+   */
+  #endWithoutAccess(err: ServerError): void {
+    this.#queue?.close();
+    const end = (): void => this.end(statusOf(err));
+    this.abandon(new KeyRequests(this.member, INTERNAL_CALL, end), end);
   }
 }

@@ -1,19 +1,33 @@
 import type { WatchCreateRequest, WatchId } from '../../../base/wire/index.js';
 import { decodeWatchRequest, Watch, WatchKind, WireError } from '../../../base/wire/index.js';
-import type { WatchStream } from '../../mvcc/index.js';
+import type { Watcher, WatchStream } from '../../mvcc/index.js';
 import type { MemberApi, ServerError } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
-import { OK, statusOf, undecodableInStream } from '../errors.js';
+import type { Status } from '../errors.js';
+import { Code, OK, statusOf, undecodableInStream } from '../errors.js';
 import type { Limiter } from '../interceptors/limits/limiter.js';
+import { needsLogin, StreamAccess, statusOfLoss } from '../streaming/stream-access.js';
 import { WatchSender } from '../streaming/watch-sender.js';
 import type { Route, StreamContext } from './route.js';
 import { stream } from './route.js';
-import { refusedReason, WatchPermits } from './watch-permits.js';
 
 /** etcdserverpb.Watch. */
 export const watchRoutes: Route[] = [
   stream(Watch.Watch, (member, call, context) => new WatchCall(member, call, context), { access: 'by-request' }),
 ];
+
+/** Go's names of the codes that an auth error can have. */
+const CODE_NAMES: Readonly<Record<number, string>> = {
+  [Code.INVALID_ARGUMENT]: 'InvalidArgument',
+  [Code.PERMISSION_DENIED]: 'PermissionDenied',
+  [Code.UNAVAILABLE]: 'Unavailable',
+  [Code.UNAUTHENTICATED]: 'Unauthenticated',
+};
+
+/** Formats an error for cancel_reason: as in etcd, Go's text of the whole status. */
+function reasonOf({ code, message }: Status): string {
+  return `rpc error: code = ${CODE_NAMES[code] ?? 'Unknown'} desc = ${message}`;
+}
 
 /**
  * Watch stream with any number of watchers. Decodes requests for the store's watchers. A failed
@@ -26,8 +40,7 @@ class WatchCall implements StreamHandlers {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #watchers: WatchStream;
-  /** Null: permissions are checked only when a watcher is created, as in etcd. */
-  readonly #permits: WatchPermits | null;
+  readonly #access: StreamAccess<Watcher>;
   readonly #sender: WatchSender;
   /** The next request is read once the transport has drained. */
   #readHeld = false;
@@ -40,7 +53,12 @@ class WatchCall implements StreamHandlers {
     this.#sender = new WatchSender(member, call, context.responseEnv, () => this.#resume());
     this.#watchers = member.watch.openStream(this.#sender, { progressIntervalMs: context.watchProgressMs() });
     if (call.trace !== null) call.trace.watchers = this.#watchers;
-    this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#watchers) : null;
+    this.#access = new StreamAccess(call, context, {
+      all: () => this.#watchers.watchers.values(),
+      refusalOf: ({ key, rangeEnd }) => member.guard.refusalToRead(call, key, rangeEnd),
+      setPaused: (watcher, isPaused) => this.#watchers.setPaused(watcher, isPaused),
+      end: (watcher, err) => this.#endWithoutAccess(watcher, err),
+    });
   }
 
   get isResumable(): boolean {
@@ -71,7 +89,7 @@ class WatchCall implements StreamHandlers {
   /** Creates a watcher. Reads the next request after the permission check, to keep the order of requests. */
   #create(request: WatchCreateRequest): void {
     const { guard } = this.#member;
-    if (!guard.enabled && this.#permits === null) {
+    if (!guard.enabled) {
       this.#addWatcher(request);
       return this.#next();
     }
@@ -83,28 +101,40 @@ class WatchCall implements StreamHandlers {
         const isUnchecked = err.code === 'ERR_INVALID_AUTH_TOKEN' && this.#call.identity.isPending;
         if (isUnchecked && !(hadLeader && this.#member.hasLeader) && !this.#call.hasEnded) return this.#create(request);
         this.#call.trace?.served(statusOf(err));
-        this.#watchers.refuse(refusedReason(statusOf(err)));
+        // The stream is about to lose watchers. Ending it now lets the client create this watcher too after its new login.
+        if (this.#access.hasPaused && needsLogin(err)) return this.#call.cutOff(statusOfLoss(err));
+        this.#watchers.refuse(reasonOf(statusOf(err)));
         this.#next();
       },
     };
-    guard.toRead(key, request.rangeEnd, this.#call, refused, ({ username }) => {
-      const id = this.#addWatcher(request);
-      if (id !== null) this.#permits?.add(id, { username, key, rangeEnd: request.rangeEnd });
+    // Leave out the stream's login: a new watcher needs a token that has not expired.
+    const { deadline, token, certificateName } = this.#call;
+    guard.toRead(key, request.rangeEnd, { deadline, token, certificateName }, refused, () => {
+      this.#access.keepLogin();
+      this.#addWatcher(request);
       this.#next();
     });
   }
 
-  #addWatcher(request: WatchCreateRequest): WatchId | null {
+  /** Ends the whole stream if its client must log in again, and otherwise only the watcher. */
+  #endWithoutAccess({ id }: Watcher, err: ServerError): void {
+    if (needsLogin(err)) return this.#call.cutOff(statusOfLoss(err));
+    this.#cancel(id, reasonOf(statusOf(err)));
+    // Patroni and Python's etcd3 ignore a cancellation, and would wait for ever. The code lets other clients open their next stream.
+    if (this.#watchers.watcherCount === 0) this.#call.cutOff({ ...statusOf(err), code: Code.UNAVAILABLE });
+  }
+
+  #addWatcher(request: WatchCreateRequest): void {
     this.#call.trace?.served(OK);
     const id = this.#watchers.create(request);
     if (id !== null) this.#call.span?.beginOperation(id, request);
-    return id;
   }
 
-  #cancel(id: WatchId): void {
+  #cancel(id: WatchId, reason = ''): void {
     this.#call.span?.endOperation(id);
-    this.#permits?.delete(id);
-    this.#watchers.cancel(id);
+    const watcher = this.#watchers.watchers.get(id);
+    if (watcher !== undefined) this.#access.forget(watcher);
+    this.#watchers.cancel(id, reason);
   }
 
   onHalfClose(): void {}
@@ -122,7 +152,7 @@ class WatchCall implements StreamHandlers {
 
   onClose(): void {
     this.#limiter.cancelWait(this.#call);
-    this.#permits?.close();
+    this.#access.close();
     this.#watchers.close();
     this.#sender.close();
   }

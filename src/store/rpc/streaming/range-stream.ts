@@ -85,6 +85,10 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     return this.#call.remote;
   }
 
+  get identity(): CallContext['identity'] {
+    return this.#call.identity;
+  }
+
   get meter(): CallContext['meter'] {
     return this.#call.meter;
   }

@@ -3,6 +3,8 @@ import { SnapshotRequest, SnapshotResponse, WireError } from '../../../base/wire
 import type { MemberApi, ServerError, SnapshotFile } from '../../server/index.js';
 import type { StreamCall, StreamHandlers } from '../call.js';
 import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from '../errors.js';
+import type { AccessContext } from './stream-access.js';
+import { StreamAccess } from './stream-access.js';
 
 /** Bytes of the file in one message, as in etcd. A larger page is sent as one message, up to BLOB_BYTES_MAX. */
 const BLOB_BYTES = 32 << 10;
@@ -28,10 +30,21 @@ export class SnapshotCall implements StreamHandlers {
   #reading = false;
   #full = false;
   #closed = false;
+  readonly #access: StreamAccess<this>;
+  #isPaused = false;
 
-  constructor(member: MemberApi, call: StreamCall) {
+  constructor(member: MemberApi, call: StreamCall, context: AccessContext) {
     this.#member = member;
     this.#call = call;
+    this.#access = new StreamAccess(call, context, {
+      all: () => [this],
+      refusalOf: () => member.guard.refusalToAdminister(call),
+      setPaused: (_, isPaused) => {
+        this.#isPaused = isPaused;
+        context.timers.defer(() => this.#sendMore());
+      },
+      end: (_, err) => call.cutOff(statusOf(err)),
+    });
   }
 
   onMessage(message: Buffer): void {
@@ -42,6 +55,7 @@ export class SnapshotCall implements StreamHandlers {
       this.#call.end(undecodableInStream(err.message));
       return;
     }
+    this.#access.keepLogin();
     this.#member.snapshot(this);
   }
 
@@ -70,13 +84,14 @@ export class SnapshotCall implements StreamHandlers {
   onClose(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#access.close();
     this.#pages = [];
     this.#file?.close();
   }
 
   #sendMore(): void {
     const file = this.#file;
-    if (file === null) return;
+    if (file === null || this.#isPaused) return;
     while (
       !this.#full &&
       !this.#closed &&
@@ -92,6 +107,7 @@ export class SnapshotCall implements StreamHandlers {
     if (this.#full || this.#closed || this.#reading) return;
     if (this.#remaining === 0) {
       this.#send(file, this.#hash.digest());
+      this.onClose();
       this.#call.end(OK);
       return;
     }

@@ -40,6 +40,7 @@ import { Waker } from '../replication/waker.js';
 import { WithheldVote } from '../replication/withheld-vote.js';
 import { AuthCalls } from '../requests/auth-calls.js';
 import { AuthGate } from '../requests/auth-gate.js';
+import { Callers } from '../requests/callers.js';
 import { ClusterTraffic } from '../requests/cluster-traffic.js';
 import { Deadlines } from '../requests/deadlines.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
@@ -166,9 +167,10 @@ function makeRequests(base: Base, { proposals, indexer, transfer }: Replication,
   const { tuning, electionMs } = config;
   const timeoutMs = requestTimeoutMs(config);
   const deadlines = new Deadlines(env.clock, timeoutMs);
-  const gate = new AuthGate(base, deadlines, new RefusedTokens(env));
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
   const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
+  const callers = new Callers(base, deadlines, new RefusedTokens(env));
+  const gate = new AuthGate({ ...base, callers, reads });
   const agreement = new Agreement({ ...base, reads });
   const quotaQueue = config.compactNearQuota ? new QuotaQueue({ ...base, proposals, agreement, quotaHas }) : undefined;
   const proposer = new Proposer(
@@ -178,7 +180,7 @@ function makeRequests(base: Base, { proposals, indexer, transfer }: Replication,
   const refuseRequests = (): void => {
     proposer.close();
     reads.close();
-    gate.close();
+    callers.close();
     authCalls.close();
   };
   const authCalls = new AuthCalls({ ...base, gate, proposer, reads }, config.bcryptCost);
@@ -195,7 +197,20 @@ function makeRequests(base: Base, { proposals, indexer, transfer }: Replication,
       renewsEarly: config.fastLeaseKeepAlive,
     },
   );
-  return { deadlines, gate, reads, agreement, quotaQueue, proposer, refuseRequests, authCalls, calls, traffic, leases };
+  return {
+    deadlines,
+    callers,
+    gate,
+    reads,
+    agreement,
+    quotaQueue,
+    proposer,
+    refuseRequests,
+    authCalls,
+    calls,
+    traffic,
+    leases,
+  };
 }
 
 /** Makes the parts that manage the cluster: its members, version and leader, the background jobs, and the backup. */
@@ -289,7 +304,7 @@ function makeControl(
 function makeTimed(
   base: Base,
   { trimmed, kept, memory }: Replication,
-  { proposer, reads, gate, leases, agreement }: Requests,
+  { proposer, reads, callers, leases, agreement }: Requests,
   {
     initialAuth,
     withheld,
@@ -320,7 +335,7 @@ function makeTimed(
     [proposer, 'runs'],
     [reads, 'runs'],
     [tokens, 'runs'],
-    [gate, 'runs'],
+    [callers, 'runs'],
     [initialAuth, 'runs'],
     [mvcc.watch, 'runs'],
     [mvcc, 'runs'],
@@ -356,7 +371,7 @@ function makeTimed(
 function makeLoop(
   base: Base,
   { proposals, indexer, trimmed, kept, transfer }: Replication,
-  { proposer, reads, gate, calls, leases, agreement }: Requests,
+  { proposer, reads, callers, calls, leases, agreement }: Requests,
   { peers, confChanges, versions, jobs, backup }: Control,
   { disk, ticker }: Timed,
   member: () => Member,
@@ -380,7 +395,7 @@ function makeLoop(
   const compactor = new LogCompactor({ ...base, raftLog: trimmed, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
   const turnEnded = (now: number): void => {
-    if (gate.isWaiting) gate.tick(now);
+    if (callers.isWaiting) callers.tick(now);
     compactor.check();
     if (!base.isQuarantined()) {
       jobs.turnEnded(now);

@@ -345,19 +345,19 @@ export class Member implements MemberApi, MemberEvents {
   ): void {
     const checked = checkPeerUrls(peerUrls);
     if (checked === null) done.fail(refusal('ERR_MEMBER_BAD_URLS'));
-    else this.#gate.asRoot(ctx, done, () => this.#services.changes.add(checked, isLearner, done));
+    else this.#gate.toReconfigure(ctx, done, () => this.#services.changes.add(checked, isLearner, done));
   }
 
   memberRemove(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
-    this.#gate.asRoot(ctx, done, () => this.#services.changes.remove(id, done));
+    this.#gate.toReconfigure(ctx, done, () => this.#services.changes.remove(id, done));
   }
 
   memberUpdate(id: bigint, peerUrls: readonly string[], ctx: CallContext, done: Completion<MemberInfo[]>): void {
-    this.#gate.asRoot(ctx, done, () => this.#services.changes.update(id, peerUrls, done));
+    this.#gate.toReconfigure(ctx, done, () => this.#services.changes.update(id, peerUrls, done));
   }
 
   memberPromote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
-    this.#gate.asRoot(ctx, done, () => this.#promote(id, ctx, done));
+    this.#gate.toReconfigure(ctx, done, () => this.#promote(id, ctx, done));
   }
 
   #promote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
@@ -436,7 +436,7 @@ export class Member implements MemberApi, MemberEvents {
     done: Completion<string>,
   ): void {
     const { clusterVersion } = this.inside;
-    this.#gate.asRoot(ctx, done, () => downgrade({ ...this.#services, clusterVersion }, req, done));
+    this.#gate.toReconfigure(ctx, done, () => downgrade({ ...this.#services, clusterVersion }, req, done));
   }
 
   alarms(): AlarmMember[] {

@@ -3,13 +3,14 @@ import type { Logger } from '../../../base/util/interfaces/log.js';
 import { hostOfRemote } from '../../../base/util/net/addresses.js';
 import {
   AuthRoleAddRequest,
+  AuthRoleGrantPermissionRequest,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
   InternalAuthenticateRequest,
   InternalKind,
 } from '../../../base/wire/index.js';
 import type { AuthStore, HashJob, TokenProvider } from '../../auth/index.js';
-import { HashQueue, LoginLimiter, VerifiedPasswords } from '../../auth/index.js';
+import { HashQueue, isKnownType, LoginLimiter, VerifiedPasswords } from '../../auth/index.js';
 import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
@@ -59,6 +60,7 @@ export class AuthCalls implements AuthApi {
 
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void {
     if (kind === InternalKind.AUTH_ROLE_ADD && !nameFits(AuthRoleAddRequest.decode(request).name, done)) return;
+    if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION && !typeIsKnown(request, done)) return;
     // This public signature does not tie T to the kind. The routes in rpc/services/auth.ts do.
     this.#proposer.propose(kind as keyof AuthResults, request, done as Completion<unknown>, ctx);
   }
@@ -182,6 +184,13 @@ export class AuthCalls implements AuthApi {
 function cancel(release: () => void, done: Refused): void {
   release();
   done.fail(refusal('ERR_CANCELED'));
+}
+
+function typeIsKnown(grant: Buffer, done: Refused): boolean {
+  const { perm } = AuthRoleGrantPermissionRequest.decode(grant);
+  const isKnown = perm === null || isKnownType(perm.permType);
+  if (!isKnown) done.fail(refusal('ERR_UNKNOWN_PERMISSION_TYPE'));
+  return isKnown;
 }
 
 /** Refuses a name that is too long for a key in etcd's database file, which is the format of snapshots. */

@@ -1,38 +1,31 @@
-import type { TxnRequest } from '../../../base/wire/index.js';
-import type { AuthRefusal, AuthStore, Identity, TokenProvider } from '../../auth/index.js';
-import { NOBODY, ROOT } from '../../auth/index.js';
+import type { InternalRequest, TxnRequest } from '../../../base/wire/index.js';
+import { InternalKind } from '../../../base/wire/index.js';
+import type { AuthRefusal, AuthStore, Identity, Permissions } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
 import type { AuthGuard, CallContext, CallIdentity, Refused } from '../api.js';
-import { refusal } from '../errors.js';
-import type { Deadlines } from '../requests/deadlines.js';
-import { checkLeaseRead, checkLeaseWrite, checkTxn } from '../state/auth-checks.js';
+import type { ServerError } from '../errors.js';
+import type { CheckedState } from '../state/auth-checks.js';
+import { checkEntry, checkLeaseRead, checkLeaseWrite, checkTxn } from '../state/auth-checks.js';
 import { authRefusal } from '../state/auth-errors.js';
-import { ANONYMOUS, KnownCaller, PendingCaller } from './call-identity.js';
-import type { RefusedTokens } from './refused-tokens.js';
+import type { Callers } from './callers.js';
 
 export interface GateParts {
   readonly auth: AuthStore;
-  readonly tokens: TokenProvider;
   readonly lessor: Lessor;
-  readonly backend: { readonly appliedIndex: number };
+  readonly callers: Callers;
+  readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
 }
 
-interface Waiting {
-  readonly index: number;
-  readonly until: number;
-  readonly token: string;
-  readonly refused: Refused;
-  readonly go: (who: Identity) => void;
-}
-
-/** Context of the process's own calls, such as health checks. Always permitted. */
-export const INTERNAL_CALL: CallContext = Object.freeze({ deadline: 0 });
-
-/** Maximum number of calls that wait because this member has not applied their token yet. */
-const WAITING_MAX = 10_000;
+/** The apply rejects a write of keys if users or roles have changed since its check. A new lease gives no access to anything. */
+const SAFE_WHILE_BEHIND: ReadonlySet<number> = new Set([
+  InternalKind.PUT,
+  InternalKind.DELETE_RANGE,
+  InternalKind.TXN,
+  InternalKind.LEASE_GRANT,
+]);
 
 /**
- * Identifies the caller of a request and checks its permission, before the request is proposed or read.
+ * Checks the permission of a request's caller, before the request is proposed or read.
  *
  * How an rpc is guarded:
  * - A proposal passes its `ctx` to `Proposer.propose`, which writes the caller's name and auth revision into the entry.
@@ -41,25 +34,23 @@ const WAITING_MAX = 10_000;
  * - An rpc for root, or for any user, says so in its route: `unary(Maintenance.Hash, 'root', hash)` (rpc/services/route.ts). The
  *   member checks again for callers that bypass the routes.
  * - A read is checked after its round of ReadIndex, and again when it is done (requests/range-read.ts).
+ * - An open stream is checked again after each change of users or roles (rpc/streaming/stream-access.ts).
  * While auth is disabled, every check passes at once.
  */
 export class AuthGate implements AuthGuard {
   readonly #auth: AuthStore;
-  readonly #tokens: TokenProvider;
-  readonly #lessor: Lessor;
-  readonly #backend: GateParts['backend'];
-  readonly #deadlines: Deadlines;
-  readonly #refusedTokens: RefusedTokens;
-  #waiting: Waiting[] = [];
+  readonly #permissions: Permissions;
+  readonly #state: CheckedState;
+  readonly #callers: Callers;
+  readonly #reads: GateParts['reads'];
   readonly #listeners = new Set<() => void>();
 
-  constructor({ auth, tokens, lessor, backend }: GateParts, deadlines: Deadlines, refusedTokens: RefusedTokens) {
+  constructor({ auth, lessor, callers, reads }: GateParts) {
     this.#auth = auth;
-    this.#tokens = tokens;
-    this.#lessor = lessor;
-    this.#backend = backend;
-    this.#deadlines = deadlines;
-    this.#refusedTokens = refusedTokens;
+    this.#permissions = auth.strictPermissions;
+    this.#state = { auth: { permissions: this.#permissions }, lessor };
+    this.#callers = callers;
+    this.#reads = reads;
     auth.onChanged = () => {
       for (const listener of [...this.#listeners]) listener();
     };
@@ -69,74 +60,68 @@ export class AuthGate implements AuthGuard {
     return this.#auth.enabled;
   }
 
-  identityOf(ctx: CallContext, kind: 'unary' | 'stream'): CallIdentity {
-    const token = this.enabled ? ctx.token : undefined;
-    if (token === undefined) {
-      const { certificateName = '' } = ctx;
-      return certificateName === '' ? ANONYMOUS : new KnownCaller(certificateName);
-    }
-    const { revision } = this.#auth;
-    const who = this.#tokens.identify(token, revision);
-    // A stream may outlive its token, so each of its requests has the token checked.
-    if (who !== null) return new KnownCaller(who.username, kind === 'unary' ? who : null, revision);
-    const index = this.#tokens.indexOf(token);
-    if (index === null || index <= this.#backend.appliedIndex) return ANONYMOUS;
-    return new PendingCaller(() => {
-      if (index > this.#backend.appliedIndex) return null;
-      return this.#tokens.identify(token, this.#auth.revision)?.username ?? '';
-    });
+  get revision(): number {
+    return this.#auth.revision;
   }
 
-  /** Identifies the caller; null if anonymous. Calls `go` at once, or when the index in the token is applied here. */
-  identify(ctx: CallContext, refused: Refused, go: (who: Identity | null) => void): void {
-    if (!this.enabled) return go(null);
-    if (ctx === INTERNAL_CALL) return go({ username: ROOT, revision: this.#auth.revision });
-    const proven = ctx.identity?.provenAt(this.#auth.revision) ?? null;
-    if (proven !== null) return go(proven);
-    const { token } = ctx;
-    if (token === undefined) {
-      const { certificateName } = ctx;
-      const named = certificateName !== undefined && certificateName !== '';
-      return go(named ? { username: certificateName, revision: this.#auth.revision } : null);
-    }
-    const index = this.#tokens.indexOf(token);
-    if (index === null) return this.#refuse(refused, 'the token is malformed: it is not a simple token');
-    if (index <= this.#backend.appliedIndex) return this.#named(token, refused, go);
-    if (this.#waiting.length >= WAITING_MAX) return refused.fail(refusal('ERR_TOO_MANY_REQUESTS'));
-    this.#waiting.push({ index, until: this.#deadlines.of(ctx), token, refused, go });
+  identityOf(ctx: CallContext): CallIdentity {
+    return this.#callers.identityOf(ctx);
+  }
+
+  identify(ctx: CallContext, refused: Refused, go: (who: Identity) => void): void {
+    this.#callers.identify(ctx, refused, go);
   }
 
   asUser(ctx: CallContext, refused: Refused, go: () => void): void {
-    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayConnect(who), go);
+    this.#allow(ctx, refused, (who) => this.#permissions.mayConnect(who), go);
   }
 
   asRoot(ctx: CallContext, refused: Refused, go: () => void): void {
-    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayAdminister(who), go);
+    this.#allow(ctx, refused, (who) => this.#permissions.mayAdminister(who), go);
   }
 
-  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void {
-    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayRead(who, key, rangeEnd), go);
+  /** Like `asRoot`, for a change whose entry does not name its caller. This member first catches up with the changes of users. */
+  toReconfigure(ctx: CallContext, refused: Refused, go: () => void): void {
+    if (this.enabled) this.#reads.whenCurrent(refused, () => this.asRoot(ctx, refused, go));
+    else go();
   }
 
-  toTransact(txn: TxnRequest, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void {
-    const state = { auth: this.#auth, lessor: this.#lessor };
-    this.#allow(ctx, refused, (who) => checkTxn(state, who, txn), go);
+  /**
+   * Whether this member must catch up before it proposes a request. The apply accepts an administrator's name at any auth revision, so
+   * only the proposer can see that a login has ended, and a member that lags would not.
+   */
+  needsCurrentUsers(ctx: CallContext, { kind, username }: InternalRequest): boolean {
+    return !SAFE_WHILE_BEHIND.has(kind) && ctx.token !== undefined && this.isRoot(username);
+  }
+
+  /** Returns the error for a request that only a permission of an unknown type would allow at the apply. */
+  refusalOf(request: InternalRequest): ServerError | null {
+    if (!this.enabled || !this.#permissions.hasUnknownType(request.username)) return null;
+    const no = checkEntry(this.#state, request);
+    return no === null ? null : authRefusal(no);
+  }
+
+  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: () => void): void {
+    this.#allow(ctx, refused, (who) => this.#permissions.mayRead(who, key, rangeEnd), go);
+  }
+
+  toTransact(txn: TxnRequest, ctx: CallContext, refused: Refused, go: () => void): void {
+    this.#allow(ctx, refused, (who) => checkTxn(this.#state, who, txn), go);
   }
 
   /** Requires WRITE on the keys of a lease. */
   toRenew(id: bigint, ctx: CallContext, refused: Refused, go: () => void): void {
-    const state = { auth: this.#auth, lessor: this.#lessor };
-    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayConnect(who) ?? checkLeaseWrite(state, who, id), go);
+    this.#callers.noteUse(ctx);
+    this.#allow(ctx, refused, (who) => this.#permissions.mayConnect(who) ?? checkLeaseWrite(this.#state, who, id), go);
   }
 
   /** Requires READ on the keys of the leases if `keys` are listed. */
   toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void {
-    const state = { auth: this.#auth, lessor: this.#lessor };
     const check = (who: Identity): AuthRefusal | null => {
-      const no = this.#auth.permissions.mayConnect(who);
+      const no = this.#permissions.mayConnect(who);
       if (no !== null || !keys) return no;
       for (const id of ids) {
-        const unseen = checkLeaseRead(state, who, id);
+        const unseen = checkLeaseRead(this.#state, who, id);
         if (unseen !== null) return unseen;
       }
       return null;
@@ -144,14 +129,12 @@ export class AuthGate implements AuthGuard {
     this.#allow(ctx, refused, check, go);
   }
 
-  /** Whether users and roles are unchanged since the caller was identified. If not, a response made meanwhile is refused. */
-  isCurrent(who: Identity): boolean {
-    return who.revision === 0 || who.revision === this.#auth.revision;
+  refusalToRead(ctx: CallContext, key: string, rangeEnd: string): ServerError | null {
+    return this.#refusalNow(ctx, (who) => this.#permissions.mayRead(who, key, rangeEnd));
   }
 
-  mayStillRead(username: string, key: string, rangeEnd: string): boolean {
-    const who = { username, revision: this.#auth.revision };
-    return this.#auth.permissions.mayRead(who, key, rangeEnd) === null;
+  refusalToAdminister(ctx: CallContext): ServerError | null {
+    return this.#refusalNow(ctx, (who) => this.#permissions.mayAdminister(who));
   }
 
   hasUser(username: string): boolean {
@@ -159,7 +142,7 @@ export class AuthGate implements AuthGuard {
   }
 
   isRoot(username: string): boolean {
-    return this.#auth.permissions.isRoot(username);
+    return this.#permissions.isRoot(username);
   }
 
   onRulesChanged(cb: () => void): { end(): void } {
@@ -169,57 +152,21 @@ export class AuthGate implements AuthGuard {
   }
 
   nameOf(ctx: CallContext): string {
-    return this.enabled ? (ctx.identity ?? this.identityOf(ctx, 'unary')).user : '';
+    return this.enabled ? (ctx.identity ?? this.identityOf(ctx)).user : '';
   }
 
-  get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+  #refusalNow(ctx: CallContext, check: (who: Identity) => AuthRefusal | null): ServerError | null {
+    const who = this.#callers.identifyNow(ctx);
+    const no = typeof who === 'string' ? who : check(who);
+    return no === null ? null : authRefusal(no);
   }
 
-  /** Continues the calls whose token is known by now, and fails those past their deadline. */
-  tick(now: number): void {
-    if (this.#waiting.length === 0) return;
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const call of waiting) {
-      if (call.index <= this.#backend.appliedIndex) this.#named(call.token, call.refused, call.go);
-      else if (call.until <= now) this.#refuse(call.refused, "this member has not applied the token's login");
-      else this.#waiting.push(call);
-    }
-  }
-
-  /** Refuses the waiting calls. */
-  close(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const { refused } of waiting) refused.fail(refusal('ERR_STOPPED'));
-  }
-
-  #refuse(refused: Refused, reason: string): void {
-    this.#refusedTokens.note(reason);
-    refused.fail(INVALID_TOKEN);
-  }
-
-  #named(token: string, refused: Refused, go: (who: Identity) => void): void {
-    const who = this.#tokens.identify(token, this.#auth.revision, this.#refusedTokens.note);
-    if (who === null) refused.fail(INVALID_TOKEN);
-    else go(who);
-  }
-
-  #allow(
-    ctx: CallContext,
-    refused: Refused,
-    check: (who: Identity) => AuthRefusal | null,
-    go: (who: Identity) => void,
-  ): void {
-    if (!this.enabled) return go(NOBODY);
-    this.identify(ctx, refused, (named) => {
-      const who = named ?? NOBODY;
+  #allow(ctx: CallContext, refused: Refused, check: (who: Identity) => AuthRefusal | null, go: () => void): void {
+    if (!this.enabled) return go();
+    this.identify(ctx, refused, (who) => {
       const no = check(who);
-      if (no === null) go(who);
+      if (no === null) go();
       else refused.fail(authRefusal(no));
     });
   }
 }
-
-const INVALID_TOKEN = refusal('ERR_INVALID_AUTH_TOKEN');

@@ -1,22 +1,15 @@
-import type { Identity } from '../../auth/index.js';
+import type { Login } from '../../auth/index.js';
 import type { CallIdentity } from '../api.js';
 
 /** Caller whose name is known, or who has none. */
 export class KnownCaller implements CallIdentity {
   readonly user: string;
   readonly isPending = false;
-  readonly #proof: Identity | null;
-  readonly #authRevision: number;
+  readonly login: Login | null;
 
-  /** @param proof the verified identity, which permission checks use instead of the token until users or roles change */
-  constructor(user: string, proof: Identity | null = null, authRevision = 0) {
+  constructor(user: string, login: Login | null = null) {
     this.user = user;
-    this.#proof = proof;
-    this.#authRevision = authRevision;
-  }
-
-  provenAt(authRevision: number): Identity | null {
-    return authRevision === this.#authRevision ? this.#proof : null;
+    this.login = login;
   }
 }
 
@@ -24,28 +17,28 @@ export const ANONYMOUS: CallIdentity = new KnownCaller('');
 
 /** Caller that has just logged in at another member. It gets its name when this member has applied that login. */
 export class PendingCaller implements CallIdentity {
-  readonly #lookUp: () => string | null;
-  #user: string | null = null;
+  readonly #lookUp: () => CallIdentity | null;
+  #known: CallIdentity | null = null;
 
   /** @param lookUp returns null while the login is not applied */
-  constructor(lookUp: () => string | null) {
+  constructor(lookUp: () => CallIdentity | null) {
     this.#lookUp = lookUp;
   }
 
   get user(): string {
-    return this.#name() ?? '';
+    return this.#caller()?.user ?? '';
   }
 
   get isPending(): boolean {
-    return this.#name() === null;
+    return this.#caller() === null;
   }
 
-  provenAt(): null {
-    return null;
+  get login(): Login | null {
+    return this.#caller()?.login ?? null;
   }
 
-  #name(): string | null {
-    this.#user ??= this.#lookUp();
-    return this.#user;
+  #caller(): CallIdentity | null {
+    this.#known ??= this.#lookUp();
+    return this.#known;
   }
 }

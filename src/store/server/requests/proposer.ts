@@ -71,14 +71,13 @@ export class Proposer {
     cost = 0,
   ): void {
     const { gate, agreement } = this.#parts;
-    if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, cost, false);
-    if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx, cost);
-    gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx, cost));
+    if (ctx !== null && (gate.enabled || agreement.screens(kind))) this.#screen(kind, body, done, ctx, cost, false);
+    else this.#proposeAs(NOBODY, kind, body, done, ctx, cost);
   }
 
   /**
-   * Proposes a request unless it is disputed. Before it refuses, catches up and checks again, so that the refusal is based on the current
-   * state, like a refusal at apply.
+   * Proposes a request in its caller's name, unless it must stay out of the log. Before it refuses, catches up and checks again, so that
+   * the refusal is based on the current state, like a refusal at apply.
    */
   #screen(
     kind: number,
@@ -89,12 +88,13 @@ export class Proposer {
     isCurrent: boolean,
   ): void {
     const { gate, agreement, reads } = this.#parts;
-    gate.identify(ctx, done, (named) => {
-      const who = named ?? NOBODY;
-      const refused = agreement.refusalOf({ id: 0n, username: who.username, authRevision: who.revision, kind, body });
-      if (refused === null) this.#proposeAs(who, kind, body, done, ctx, cost);
-      else if (isCurrent) done.fail(refused);
-      else reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, cost, true));
+    gate.identify(ctx, done, (who) => {
+      const request = { id: 0n, username: who.username, authRevision: who.revision, kind, body };
+      const refused = gate.refusalOf(request) ?? (agreement.screens(kind) ? agreement.refusalOf(request) : null);
+      if (!isCurrent && (refused !== null || gate.needsCurrentUsers(ctx, request))) {
+        reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, cost, true));
+      } else if (refused === null) this.#proposeAs(who, kind, body, done, ctx, cost);
+      else done.fail(refused);
     });
   }
 

@@ -1,10 +1,8 @@
 import type { RangeRequest, TxnRequest } from '../../../base/wire/index.js';
-import type { Identity } from '../../auth/index.js';
 import type { MvccStore, RangeResult, ReadAbortReason, ReadRefusal, TxnResult } from '../../mvcc/index.js';
-import type { CallContext, Completion } from '../api.js';
+import type { CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
 import type { Reader } from '../replication/read-index.js';
-import { authRefusal } from '../state/auth-errors.js';
 import type { AuthGate } from './auth-gate.js';
 import type { TimedRead } from './read-times.js';
 
@@ -28,9 +26,8 @@ export class RangeRead implements Reader {
     if (this.ctx.isOver === true) return this.#done.fail(refusal('ERR_CANCELED'));
     if (!this.#gate.enabled) return this.#read(this.#done);
     const { key, rangeEnd } = this.#req;
-    this.#gate.toRead(key, rangeEnd, this.ctx, this.#done, (who) =>
-      this.#read(stillCurrent(this.#done, this.#gate, who)),
-    );
+    const check: Check = (refused, go) => this.#gate.toRead(key, rangeEnd, this.ctx, refused, go);
+    check(this.#done, () => this.#read(checkedAgain(this.#done, this.#gate, check)));
   }
 
   #read(done: Completion<RangeResult>): void {
@@ -67,7 +64,8 @@ export class TxnRead implements Reader {
     if (this.ctx.isOver === true) return this.#done.fail(refusal('ERR_CANCELED'));
     const gate = this.#gate;
     if (!gate.enabled) return this.#read(this.#done);
-    gate.toTransact(this.#req, this.ctx, this.#done, (who) => this.#read(stillCurrent(this.#done, gate, who)));
+    const check: Check = (refused, go) => gate.toTransact(this.#req, this.ctx, refused, go);
+    check(this.#done, () => this.#read(checkedAgain(this.#done, gate, check)));
   }
 
   #read(done: Completion<TxnResult>): void {
@@ -93,17 +91,23 @@ function respond<T extends object>(result: T | ReadRefusal | ReadAbortReason, do
   else done.ok(result as T);
 }
 
-/** Fails a read if users or roles have changed while it ran, which can take several turns. */
-function stillCurrent<T extends RangeResult | TxnResult>(
+type Check = (refused: Refused, go: () => void) => void;
+
+/** Repeats a read's permission check if users or roles have changed while it ran, which can take several turns. */
+function checkedAgain<T extends RangeResult | TxnResult>(
   done: Completion<T>,
   gate: AuthGate,
-  who: Identity,
+  check: Check,
 ): Completion<T> {
+  const { revision } = gate;
   return {
     ok: (value) => {
-      if (gate.isCurrent(who)) return done.ok(value);
-      value.large?.close();
-      done.fail(authRefusal('old-revision'));
+      if (gate.revision === revision) return done.ok(value);
+      const fail = (err: ServerError): void => {
+        value.large?.close();
+        done.fail(err);
+      };
+      check({ fail }, () => done.ok(value));
     },
     fail: (err) => done.fail(err),
   };

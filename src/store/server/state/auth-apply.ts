@@ -72,7 +72,7 @@ function authenticate(
   const user = auth.user(name);
   if (user === undefined || user.options?.noPassword === true) return authRefusal('auth-failed');
   return (
-    tokens.assign(name, simpleToken, index, auth.revision, wanted) ??
+    tokens.assign(auth.logins.of(name), simpleToken, index, wanted) ??
     new ServerError('ERR_INTERNAL', 'auth: this member has no private key to sign tokens with')
   );
 }

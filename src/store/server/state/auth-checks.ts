@@ -19,7 +19,7 @@ import type { Lessor } from '../../lease/index.js';
 
 /** Input of the checks: only replicated state, so that every member decides the same. */
 export interface CheckedState {
-  readonly auth: AuthStore;
+  readonly auth: Pick<AuthStore, 'permissions'>;
   readonly lessor: Lessor;
 }
 

@@ -7,7 +7,8 @@ import {
   OpKind,
   PermissionType,
 } from '../../../base/wire/index.js';
-import { isValidRange } from '../../auth/index.js';
+import type { AuthStore } from '../../auth/index.js';
+import { isKnownType, isValidRange } from '../../auth/index.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { Alarms } from './alarms.js';
@@ -43,7 +44,7 @@ const NESTED_PUT: Dispute = {
 const UNCHECKED_IN_ALARM: Dispute = { what: 'a request without permission during an alarm', agreedSince: ['3.6.0'] };
 const EMPTY_RANGE: Dispute = { what: 'the grant of a permission for an empty range', agreedSince: ['3.5.8'] };
 const UNKNOWN_ACTION: Dispute = { what: 'an alarm request with an unknown action', agreedSince: [] };
-/** Keel reads an unknown type as READWRITE, and etcd as no access. */
+/** Keel's apply reads an unknown type as READWRITE, and etcd's as no access. */
 const UNKNOWN_TYPE: Dispute = { what: 'the grant of a permission with an unknown type', agreedSince: [] };
 const NARROWING_GRANT: Dispute = {
   what: 'a grant that narrows a permission, in a role with another permission for the same key',
@@ -60,6 +61,7 @@ export const DISPUTES: readonly Dispute[] = [
 ];
 
 export interface DisputedState extends CheckedState {
+  readonly auth: AuthStore;
   readonly alarms: Alarms;
   readonly mvcc: { readonly compactRev: number; readonly currentRev: number };
 }
@@ -98,7 +100,6 @@ export function disputeOf(state: DisputedState, request: InternalRequest, withRe
 }
 
 const ACTIONS: readonly number[] = Object.values(AlarmAction);
-const PERMISSION_TYPES: readonly number[] = Object.values(PermissionType);
 
 function grantDispute({ auth }: DisputedState, body: Buffer): Disputed | null {
   const { name, perm } = AuthRoleGrantPermissionRequest.decode(body);
@@ -107,7 +108,7 @@ function grantDispute({ auth }: DisputedState, body: Buffer): Disputed | null {
   if (!isValidRange(perm.key, perm.rangeEnd)) return { dispute: EMPTY_RANGE, refusal: invalid };
   const held = auth.permissionsOf(name);
   if (held === null) return null;
-  if (!PERMISSION_TYPES.includes(perm.permType)) return { dispute: UNKNOWN_TYPE, refusal: invalid, isApplied: true };
+  if (!isKnownType(perm.permType)) return { dispute: UNKNOWN_TYPE, refusal: refusal('ERR_UNKNOWN_PERMISSION_TYPE') };
   if (!etcdMayKeepAccess(held, perm)) return null;
   return { dispute: NARROWING_GRANT, refusal: refusal('ERR_NARROWING_GRANT'), isApplied: true };
 }

@@ -200,8 +200,8 @@ export function requestRows(dir: string): Protection<Server>[] {
       rejects: [storesForUser(PASSWORD), storesForUser(btoa(PASSWORD))],
     },
     {
-      title: '--auth-recheck-watches ends a watch whose user loses a part of its range',
-      flags: [withRoot, '--auth-recheck-watches'],
+      title: 'a watch ends if its user loses a part of its range',
+      flags: [withRoot],
       admits: [watchesAfterLoss('b')],
       rejects: [watchesAfterLoss('c')],
     },

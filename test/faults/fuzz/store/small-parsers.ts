@@ -52,12 +52,12 @@ const SIGNER = { method: 'HS256', sign, verify: (input: Buffer, signature: Buffe
 
 function identifies(text: string): boolean {
   const tokens = new JwtTokens(SIGNER, 1000, { wall: () => 0 });
-  assert.equal(tokens.identify(text), null);
+  assert.equal(typeof tokens.verify(text), 'string');
   const signed = text
     .split('\n', 2)
     .map((json) => Buffer.from(json).toString('base64url'))
     .join('.');
-  return tokens.identify(`${signed}.${sign(Buffer.from(signed)).toString('base64url')}`) !== null;
+  return typeof tokens.verify(`${signed}.${sign(Buffer.from(signed)).toString('base64url')}`) !== 'string';
 }
 
 function dns(type: 'A' | 'AAAA' | 'PTR', data: readonly number[]): Parser {

@@ -177,7 +177,7 @@ describe('a grant that etcd may apply differently', () => {
   describe.each([
     ['narrows a prefix beside its key', NARROWING, 'ERR_NARROWING_GRANT'],
     ['exchanges write for read on a key beside its prefix', grantOf(READ, 'k', ''), 'ERR_NARROWING_GRANT'],
-    ['has an unknown type', grantOf(9, 'y', ''), 'ERR_INVALID_AUTH_MGMT'],
+    ['has an unknown type', grantOf(9, 'y', ''), 'ERR_UNKNOWN_PERMISSION_TYPE'],
   ])('because it %s', (_, body, code) => {
     test('is rejected beside an etcd before it reaches the log', () => {
       const cluster = withKeyAndPrefix();
@@ -196,9 +196,10 @@ describe('a grant that etcd may apply differently', () => {
       expect(follower.failure?.message).toMatch(/grant.*permission.*is etcd 3\.7\.5/);
     });
 
-    test('is accepted by a cluster of Keel alone, and stops no member', () => {
+    test('stops no member of a cluster of Keel alone', () => {
       const cluster = withKeyAndPrefix();
-      expect(ask(cluster, cluster.follower, body)).toBe('ok');
+      if (code === 'ERR_NARROWING_GRANT') expect(ask(cluster, cluster.follower, body)).toBe('ok');
+      else append(cluster, 'root', GRANT, body);
       cluster.run(2000);
       expect(cluster.nodes.map((node) => node.ready)).toEqual([true, true, true]);
     });
