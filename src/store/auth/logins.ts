@@ -37,7 +37,9 @@ export class Logins {
     // These are etcd's responses to a read with such a token. After "old revision", a client logs in again.
     if (revision === 0) return 'user-empty';
     if (user === undefined) return revision < this.#tables.revision ? 'old-revision' : 'permission-denied';
-    return revision < (this.#changedAt.get(username) ?? this.#loadedAt) ? 'old-revision' : null;
+    // A later revision than the current one says nothing about the changes between them.
+    const since = this.#changedAt.get(username) ?? this.#loadedAt;
+    return since <= revision && revision <= this.#tables.revision ? null : 'old-revision';
   }
 
   /** Notes that the current auth revision has added or deleted a user, or changed its password. */

@@ -169,8 +169,8 @@ describe.each(TOKEN_KINDS)('a %s token', (kind) => {
 });
 
 describe('a token that another program has signed', () => {
-  function signed(cluster: AccessCluster, username: string): string {
-    const { authRevision: revision } = cluster.admin(Auth.AuthStatus, {});
+  function signed(cluster: AccessCluster, username: string, ahead = 0): string {
+    const revision = cluster.admin(Auth.AuthStatus, {}).authRevision + ahead;
     const parts = [{ alg: 'HS256' }, { username, revision }].map((part) => Buffer.from(JSON.stringify(part)));
     const text = parts.map((part) => part.toString('base64url')).join('.');
     // The simulator signs with a plain hash.
@@ -187,6 +187,13 @@ describe('a token that another program has signed', () => {
     expect(add(follower, 'four')).toBe(OLD);
     newPassword(cluster, 'root');
     expect(add(leader, 'five')).toBe(OLD);
+  });
+
+  test('cannot outlast a new password by naming a revision of the future', () => {
+    const cluster = withAnn('jwt');
+    const token = signed(cluster, 'root', 1000);
+    newPassword(cluster, 'root');
+    expect(cluster.call(cluster.leader, token, Auth.RoleAdd, { name: 'one' })).toBe(INVALID);
   });
 
   test('ends with its user, although the user has no password and is added again', () => {

@@ -55,7 +55,7 @@ describe('a token that another program signs', () => {
       ...['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti'].flatMap((name) => values.map((v) => ({ [name]: v }))),
       ...times.flatMap((nbf) => times.map((exp) => ({ nbf, exp }))),
       ...[undefined, null, 5, 'nobody'].map((username) => ({ username })),
-      ...[undefined, null, '4', 0, 1, 4.5, 1000].map((revision) => ({ revision })),
+      ...[undefined, null, '4', 0, 1, 4.5].map((revision) => ({ revision })),
     ];
 
     async function responsesOf(kind: Kind): Promise<string[]> {

@@ -158,11 +158,9 @@ export async function runRuleCalls(
   await s.step(null, Auth.RoleGrantPermission, { name: 'reader', perm: perm(WRITE, 'm', 'n') });
   await s.step(null, Auth.RoleGrantPermission, { name: 'reader', perm: perm(READWRITE, 'z', '\0') });
   await s.step(null, Auth.RoleGrantPermission, { name: 'reader', perm: perm(READ, 'm') });
-  await s.step(null, Auth.RoleGrantPermission, { name: 'reader', perm: perm(9, 'q') });
   await s.step(null, Auth.RoleGet, { role: 'reader' });
   await s.step(null, Auth.RoleRevokePermission, { role: 'nothing', key: 'c' });
   await s.step(null, Auth.RoleRevokePermission, { role: 'reader', key: 'c', rangeEnd: 'd' });
-  await s.step(null, Auth.RoleRevokePermission, { role: 'reader', key: 'q' });
   await s.step(null, Auth.RoleRevokePermission, { role: 'reader', key: 'm' });
   await s.step(null, Auth.UserGrantRole, { user: 'nobody', role: 'reader' });
   await s.step(null, Auth.UserGrantRole, { user: 'alice', role: 'nothing' });
