@@ -6,6 +6,7 @@ export class DeferredConn implements Conn {
   onData: Conn['onData'] = null;
   onClose: Conn['onClose'] = null;
   onDrain: Conn['onDrain'] = null;
+  onClosingSoon?: () => void;
   #conn: Conn | null = null;
   readonly #unsent: Buffer[] = [];
   #isPaused = false;
@@ -28,6 +29,7 @@ export class DeferredConn implements Conn {
     conn.onData = (chunk) => this.onData?.(chunk);
     conn.onClose = (err) => this.onClose?.(err);
     conn.onDrain = () => this.onDrain?.();
+    conn.onClosingSoon = () => this.onClosingSoon?.();
     if (this.#isPaused) conn.pause();
     if (this.#unsent.length > 0 && conn.write(this.#unsent.splice(0))) this.onDrain?.();
   }

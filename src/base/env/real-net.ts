@@ -6,6 +6,7 @@ import { trustIn } from '../pki/authorities.js';
 import { connectTls } from '../pki/x509/connect.js';
 import type { Conn, IoError, Net, NetListener } from '../util/interfaces/env.js';
 import { isEveryAddress, remoteOf } from '../util/net/addresses.js';
+import { CLOSING_SOON } from '../util/net/closing-soon.js';
 import { isTlsHandshake, readHead } from '../util/net/read-head.js';
 import { DeferredConn } from './deferred-conn.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
@@ -248,6 +249,7 @@ class TcpConn implements Conn {
   onData: ((chunk: Buffer) => void) | null = null;
   onClose: ((err: IoError | null) => void) | null = null;
   onDrain: (() => void) | null = null;
+  onClosingSoon?: () => void;
   readonly #socket: net.Socket;
   #err: IoError | null = null;
   #held = false;
@@ -272,6 +274,7 @@ class TcpConn implements Conn {
       this.#held = false;
       this.onDrain?.();
     });
+    socket.on(CLOSING_SOON, () => this.onClosingSoon?.());
     socket.on('error', (err) => {
       this.#err = err as Error as IoError;
       // For a name with several addresses, each has its own error.

@@ -17,6 +17,7 @@ export class FaultyConn implements Conn {
   onData: Conn['onData'] = null;
   onClose: Conn['onClose'] = null;
   onDrain: Conn['onDrain'] = null;
+  onClosingSoon?: () => void;
   readonly #outgoing = new DelayLine();
   readonly #incoming = new DelayLine();
   readonly #onGone: () => void;
@@ -50,6 +51,7 @@ export class FaultyConn implements Conn {
   #attach(conn: Conn): void {
     this.#conn = conn;
     conn.onOpen = () => this.#receive(() => this.onOpen?.());
+    conn.onClosingSoon = () => this.onClosingSoon?.();
     conn.onData = (chunk) => {
       if (this.#isClosed) return;
       if (this.#incoming.isDirect) return this.onData?.(chunk);

@@ -311,6 +311,8 @@ export interface Conn {
   /** Called once. `err.code` is ECONNREFUSED, ECONNRESET …; null for an orderly end. */
   onClose: ((err: IoError | null) => void) | null;
   onDrain: (() => void) | null;
+  /** The certificate at the other end is no longer accepted, so the connection will close in a few seconds. */
+  onClosingSoon?: () => void;
   /** Takes ownership of the buffers. @returns false above the high-water mark: wait for onDrain */
   write(chunks: Buffer[]): boolean;
   readonly pendingBytes: number;

@@ -16,6 +16,8 @@ export interface ChannelHandlers {
   onFrame(type: number, payload: Buffer): void;
   /** Called once. `refused` is the reason given by the peer, `err` the network's error. */
   onClose(refused: Refuse | null, err: IoError | null): void;
+  /** `isClosingSoon` has become true. */
+  onClosingSoon?(): void;
 }
 
 /** Error code of a connection whose other end answers in HTTP, as an etcd member does. */
@@ -43,6 +45,8 @@ export interface ChannelOptions {
 
 /** A connection that we dialed. Sends the hello, then frames. */
 export class Channel {
+  /** One side no longer accepts the other's certificate, and will close the connection in a few seconds. */
+  isClosingSoon = false;
   readonly #conn: Dial;
   readonly #reader = new PeerFrameReader();
   readonly #handlers: ChannelHandlers;
@@ -67,6 +71,12 @@ export class Channel {
     };
     conn.onData = (chunk) => this.#data(chunk);
     conn.onClose = (err) => this.#over(err);
+    conn.onClosingSoon = () => this.#closingSoon();
+  }
+
+  #closingSoon(): void {
+    this.isClosingSoon = true;
+    this.#handlers.onClosingSoon?.();
   }
 
   /** The address that answered. */
@@ -111,6 +121,7 @@ export class Channel {
       this.#refused = decodeRefuse(payload);
       return this.close();
     }
+    if (type === FrameType.GoAway) return this.#closingSoon();
     if (this.#welcomed) return this.#handlers.onFrame(type, payload);
     const welcome = type === FrameType.Welcome ? decodeWelcome(payload) : null;
     if (welcome === null) return this.close();

@@ -65,6 +65,9 @@ export class Inbound {
     this.#silence.start(HELLO_TIMEOUT_MS);
     conn.onData = (chunk) => this.#data(chunk);
     conn.onClose = () => this.#over();
+    conn.onClosingSoon = () => {
+      if (this.link !== null) this.#write(FrameType.GoAway, null);
+    };
   }
 
   /** Member id of the dialer; 0n before its hello. */

@@ -75,6 +75,8 @@ export class Link implements PeerLink {
   #control: Channel | null = null;
   /** Carries appends and forwarded proposals. Dialed once `#control` is open. */
   #bulk: Channel | null = null;
+  /** For each connection that is closing soon, the one that is dialed for it or has taken its place. */
+  readonly #successors = new Map<Channel, Channel>();
   #retryMs: number;
   /** Timer for the next dial, for the warning about a slow dial, or for the next ping. */
   #timer: TimerHandle | null = null;
@@ -187,15 +189,38 @@ export class Link implements PeerLink {
         onFrame: (type, payload) => {
           if (type === FrameType.DialBack && this.#dialsBack(channel.address))
             this.#events.onDialBack(this.id, channel.address);
-          else if (channel === this.#control) this.#frame(type, payload);
+          else if (channel === this.#control || type === FrameType.Reply) this.#frame(type, payload);
         },
+        onClosingSoon: () => this.#renew(),
         onClose: (refused, err) => {
           if (refused?.incarnation) this.#answered(channel.address, refused.incarnation);
           if (channel === this.#control || channel === this.#bulk) this.#down(refused, err);
+          else this.#forget(channel);
         },
       },
     );
     return channel;
+  }
+
+  /**
+   * Dials anew for each connection that is closing soon, and keeps using the old one until the peer has accepted the new one. The old one
+   * then stays open for what is still on its way, until the side that has announced its end closes it.
+   */
+  #renew(): void {
+    for (const old of [this.#control, this.#bulk]) {
+      if (old?.open !== true || !old.isClosingSoon || this.#successors.has(old)) continue;
+      const successor = this.#open([old.address], () => {
+        if (old === this.#control) this.#control = successor;
+        else this.#bulk = successor;
+      });
+      this.#successors.set(old, successor);
+    }
+  }
+
+  /** Forgets a closed connection that was not in use. If it was a successor, the next ping dials another. */
+  #forget(channel: Channel): void {
+    if (this.#successors.delete(channel)) return this.#pending.failAll(channel);
+    for (const [old, successor] of this.#successors) if (successor === channel) this.#successors.delete(old);
   }
 
   #answered(address: string, incarnation: string): void {
@@ -237,7 +262,8 @@ export class Link implements PeerLink {
   }
 
   #disconnect(): void {
-    const channels = [this.#control, this.#bulk];
+    const channels = [this.#control, this.#bulk, ...[...this.#successors].flat()];
+    this.#successors.clear();
     this.#control = null;
     this.#bulk = null;
     this.#activeSince = -1;
@@ -253,6 +279,7 @@ export class Link implements PeerLink {
     this.#pingAt = this.#env.clock.now();
     this.#control?.write(FrameType.Ping, []);
     if (this.#bulk?.open === true) this.#bulk.write(FrameType.Ping, []);
+    this.#renew();
   }
 
   #frame(type: number, payload: Buffer): void {
@@ -293,7 +320,7 @@ export class Link implements PeerLink {
       this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
       return;
     }
-    this.#control.pack(FrameType.Request, [this.#pending.add(timeoutMs, cb), kind, body]);
+    this.#control.pack(FrameType.Request, [this.#pending.add(timeoutMs, cb, this.#control), kind, body]);
   }
 
   close(): void {

@@ -6,6 +6,7 @@ export class PendingConn implements Conn {
   onData: ((chunk: Buffer) => void) | null = null;
   onClose: ((err: IoError | null) => void) | null = null;
   onDrain: (() => void) | null = null;
+  onClosingSoon?: () => void;
   remote: string;
   isDestroyed = false;
   #conn: Conn | null = null;
@@ -19,6 +20,7 @@ export class PendingConn implements Conn {
     conn.onData = (chunk) => this.onData?.(chunk);
     conn.onDrain = () => this.onDrain?.();
     conn.onClose = (err) => this.onClose?.(err);
+    conn.onClosingSoon = () => this.onClosingSoon?.();
     this.onOpen?.();
   }
 

@@ -4,9 +4,10 @@ import type { PeerError, PeerReply } from '../api.js';
 interface Pending {
   readonly cb: PeerReply;
   readonly timer: TimerHandle;
+  readonly connection: object | undefined;
 }
 
-/** Requests on one connection that have no reply yet. */
+/** Requests to one peer that have no reply yet. */
 export class PendingRequests {
   readonly #timers: Timers;
   readonly #pending = new Map<number, Pending>();
@@ -16,12 +17,12 @@ export class PendingRequests {
     this.#timers = timers;
   }
 
-  add(timeoutMs: number, cb: PeerReply): number {
+  add(timeoutMs: number, cb: PeerReply, connection?: object): number {
     const id = ++this.#last;
     const timer = this.#timers.set(timeoutMs, () =>
       this.#settle(id, peerError('ERR_PEER_TIMEOUT', 'no reply in time'), null),
     );
-    this.#pending.set(id, { cb, timer });
+    this.#pending.set(id, { cb, timer, connection });
     return id;
   }
 
@@ -29,9 +30,10 @@ export class PendingRequests {
     this.#settle(id, error === null ? null : peerError(error.code, error.message), body);
   }
 
-  /** Fails all requests after the connection was lost. The peer may have handled them. */
-  failAll(): void {
-    for (const id of [...this.#pending.keys()]) {
+  /** Fails the requests of a lost connection, or without one all requests. The peer may have handled them. */
+  failAll(lost?: object): void {
+    for (const [id, { connection }] of [...this.#pending]) {
+      if (lost !== undefined && connection !== lost) continue;
       this.#settle(id, peerError('ERR_PEER_UNREACHABLE', 'connection lost before a reply'), null);
     }
   }

@@ -27,6 +27,8 @@ const RETRY_MS = 100;
 /** Maximum number of concurrent POSTs. Messages are posted while the peer has not dialed a stream for them. */
 const POSTS_MAX = 64;
 const POST_TIMEOUT_MS = 5000;
+/** Time for which messages wait for the peer to dial a stream that we have ended, ms. */
+const REDIAL_MS = 2000;
 /** Interval at which the round trip is measured, ms. */
 const PROBE_MS = 4000;
 
@@ -59,6 +61,8 @@ export class EtcdLink implements PeerLink {
   readonly #headers: Readonly<Record<string, string>>;
   readonly #in = new Map<StreamType, StreamIn>();
   readonly #out = new Map<StreamType, StreamOut>();
+  /** Streams that are closing soon, and have successors. They deliver what is still on its way. */
+  readonly #replaced = new Set<StreamIn | StreamOut>();
   readonly #timers = new Map<StreamType, TimerHandle>();
   #urls: readonly string[];
   #nextUrl = 0;
@@ -69,6 +73,8 @@ export class EtcdLink implements PeerLink {
   /** Whether the peer refused frames and no dial has failed since. After a failed dial, the peer may have been replaced. */
   #framesRefused = true;
   #prober: TimerHandle | null = null;
+  /** The sends that wait for the peer to dial anew. Posts would need a TLS handshake each, and too many would be dropped. */
+  #held: { readonly sends: (() => void)[]; readonly timer: TimerHandle } | null = null;
   #closed = false;
 
   constructor(peer: PeerAddress, parts: EtcdLinkParts, events: LinkEvents) {
@@ -116,16 +122,23 @@ export class EtcdLink implements PeerLink {
     const { silenceMs } = this.#parts.times;
     const framesRefused = this.#framesRefused;
     const peer = { id: this.id, identity, type, codec, traffic: metrics.traffic, silenceMs, framesRefused };
-    const stream = new StreamIn(env, addresses, peer, {
+    const stream: StreamIn = new StreamIn(env, addresses, peer, {
       onAnswered: (address, incarnation) => this.incarnations.set(address, incarnation),
       onOpen: (version, isKeel) => {
         this.isKeel = isKeel;
         this.#version = version;
         this.#isStranger = false;
-        if (type === 'message') this.#up();
+        if (type === 'message' && this.#activeSince < 0) this.#up();
       },
       onReceived,
-      onClose: (end) => this.#lost(type, end),
+      // The peer closes the old stream when it accepts the new one.
+      onClosingSoon: () => {
+        this.#replaced.add(stream);
+        this.#dial(type);
+      },
+      onClose: (end) => {
+        if (!this.#replaced.delete(stream)) this.#lost(type, end);
+      },
     });
     this.#in.set(type, stream);
   }
@@ -181,13 +194,34 @@ export class EtcdLink implements PeerLink {
     this.#out.get(type)?.close();
     const stream = new StreamOut(this.#parts.env, conn, type, this.#parts.codec, this.metrics.traffic);
     this.#out.set(type, stream);
+    // Only the end of a stream makes the peer dial anew.
+    conn.onClosingSoon = () => {
+      if (this.#out.get(type) !== stream) return;
+      this.#out.delete(type);
+      this.#replaced.add(stream);
+      stream.end();
+      if (type === 'message')
+        this.#held = { sends: [], timer: this.#parts.env.timers.set(REDIAL_MS, () => this.#sendHeld()) };
+    };
     conn.onClose = () => {
       stream.close();
+      this.#replaced.delete(stream);
       if (this.#out.get(type) === stream) this.#out.delete(type);
     };
+    if (type === 'message') this.#sendHeld();
+  }
+
+  #sendHeld(): void {
+    if (this.#held === null) return;
+    const { sends, timer } = this.#held;
+    this.#held = null;
+    this.#parts.env.timers.clear(timer);
+    for (const send of sends) send();
+    this.flush();
   }
 
   send(message: Message): void {
+    if (this.#held !== null) return void this.#held.sends.push(() => this.send(message));
     const stream = (message.kind === MessageKind.App ? this.#out.get('msgapp') : undefined) ?? this.#out.get('message');
     if (stream !== undefined && stream.pendingBytes <= this.#parts.times.pendingBytesMax) return stream.send(message);
     const bytes = stream === undefined ? this.#parts.codec.encode(message) : null;
@@ -214,6 +248,10 @@ export class EtcdLink implements PeerLink {
   }
 
   #propose(entries: readonly Entry[]): boolean {
+    if (this.#held !== null) {
+      this.#held.sends.push(() => this.#propose(entries));
+      return true;
+    }
     const { codec, identity, times } = this.#parts;
     const stream = this.#out.get('message');
     if (stream === undefined) return this.#post(codec.encodeProposals(this.id, identity.memberId, entries));
@@ -247,7 +285,8 @@ export class EtcdLink implements PeerLink {
     const { timers } = this.#parts.env;
     for (const timer of this.#timers.values()) timers.clear(timer);
     if (this.#prober !== null) timers.clear(this.#prober);
-    for (const stream of [...this.#in.values(), ...this.#out.values()]) stream.close();
+    if (this.#held !== null) timers.clear(this.#held.timer);
+    for (const stream of [...this.#in.values(), ...this.#out.values(), ...this.#replaced]) stream.close();
     this.#client.close();
     this.#asker.close();
   }

@@ -106,6 +106,7 @@ class Connection {
   readonly #reader: HttpReader;
   #isOpen = false;
   #isOver = false;
+  #isClosingSoon = false;
   #unsent: HttpRequest | null = null;
   #timer: TimerHandle | null = null;
   #cb: HttpCallback | null = null;
@@ -144,6 +145,10 @@ class Connection {
         this.#fail('ERR_PEER_UNREACHABLE', `not an etcd member: ${err.message}`);
       }
     };
+    this.#conn.onClosingSoon = () => {
+      this.#isClosingSoon = true;
+      if (this.#cb === null) this.close();
+    };
     this.#conn.onClose = (err) => {
       this.#reader.closed();
       this.#fail('ERR_PEER_UNREACHABLE', err?.message ?? 'connection lost before a reply');
@@ -171,7 +176,7 @@ class Connection {
     this.#cb = null;
     if (head === null || cb === null) return this.close();
     this.#clearTimer();
-    if (head.headers.get('connection')?.toLowerCase() === 'close') this.close();
+    if (this.#isClosingSoon || head.headers.get('connection')?.toLowerCase() === 'close') this.close();
     else {
       this.#timer = this.#env.timers.set(IDLE_MS, () => this.close());
       this.#released(this, false);

@@ -75,6 +75,7 @@ export class InboundHttp {
   #isAsked = false;
   /** The connection has become a stream, and belongs to the peer's link. */
   #isStream = false;
+  #isClosingSoon = false;
   #isOver = false;
 
   constructor(env: Env, conn: Conn, owner: HttpOwner) {
@@ -88,6 +89,9 @@ export class InboundHttp {
     });
     conn.onData = (chunk) => this.data(chunk);
     conn.onClose = () => this.#over();
+    conn.onClosingSoon = () => {
+      this.#isClosingSoon = true;
+    };
     this.#silence = new Watchdog(env.timers, () => this.close());
     this.#silence.start(IDLE_MS);
   }
@@ -245,7 +249,11 @@ export class InboundHttp {
     this.#isAsked = false;
     this.#silence.start(IDLE_MS);
     const line = `HTTP/1.1 ${status} ${REASONS[status] ?? 'Internal Server Error'}`;
-    const all = type === '' ? headers : { ...headers, 'Content-Type': type };
+    const all = {
+      ...headers,
+      ...(type !== '' && { 'Content-Type': type }),
+      ...(this.#isClosingSoon && { Connection: 'close' }),
+    };
     this.#conn.write(httpMessage(line, all, status === 204 ? null : body));
   }
 

@@ -22,6 +22,7 @@ export interface StreamInEvents {
   /** The peer accepted the stream. @param version its X-Server-Version */
   onOpen(version: string, isKeel: boolean): void;
   onReceived(received: Received): void;
+  onClosingSoon(): void;
   onClose(end: StreamEnd): void;
 }
 
@@ -104,6 +105,7 @@ export class StreamIn {
         this.close((err as Error).message);
       }
     };
+    conn.onClosingSoon = () => events.onClosingSoon();
     conn.onClose = (err) => this.#over(err?.message ?? 'closed', err?.code ?? '');
   }
 

@@ -9,6 +9,9 @@ import { framed, streamEncoder } from './streams.js';
 /** Interval of heartbeats, ms. etcd closes a stream that is silent for 5 s. */
 const HEARTBEAT_MS = 1600;
 
+/** Interval at which a stream that ends looks whether its last bytes have left, ms. */
+const ENDING_MS = 5;
+
 const COPY_BYTES_MAX = 64 << 10;
 
 /** A stream of messages to an etcd member, on a connection that the member has dialed. */
@@ -59,6 +62,14 @@ export class StreamOut {
     this.#traffic.sentBytes += bytes;
     // Copy small batches into one buffer. Most chunks are 8-byte lengths, so copying is cheaper than writing many buffers.
     this.#conn.write(bytes < COPY_BYTES_MAX ? [Buffer.concat(chunks, bytes)] : chunks);
+  }
+
+  /** Closes once all messages have left. */
+  end(): void {
+    this.flush();
+    if (this.pendingBytes === 0) return this.close();
+    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    this.#timer = this.#timers.set(ENDING_MS, () => this.end());
   }
 
   close(): void {

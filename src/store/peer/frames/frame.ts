@@ -40,6 +40,8 @@ export const FrameType = {
   ForwardInTerm: 15,
   /** Asks the dialer for a connection in the other direction (reverse-dials.ts). Sent only if the dialer's Hello allows. */
   DialBack: 16,
+  /** Tells the dialer of a link that this connection will close in a few seconds, so that it dials anew. */
+  GoAway: 17,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

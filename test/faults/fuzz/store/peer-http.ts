@@ -105,7 +105,13 @@ export const peerHttp: FuzzTarget = {
       rig.env,
       addresses,
       { id: 2n, identity: US, type: 'message', codec: rig.hub.codec, traffic, silenceMs: 1000, framesRefused: false },
-      { onAnswered() {}, onOpen() {}, onReceived: (received) => rig.hub.onEtcdMessage(received), onClose() {} },
+      {
+        onAnswered() {},
+        onOpen() {},
+        onReceived: (received) => rig.hub.onEtcdMessage(received),
+        onClosingSoon() {},
+        onClose() {},
+      },
     );
     rig.answer(input);
     stream.close();
