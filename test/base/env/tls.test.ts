@@ -9,7 +9,6 @@ import { tlsVersions } from '../../../src/base/env/tls/cipher-suites.js';
 import { tlsErrorText } from '../../../src/base/env/tls/error-texts.js';
 import { readAuthorities, readPair } from '../../../src/base/env/tls/files.js';
 import { readRevocations } from '../../../src/base/env/tls/revocation.js';
-import { RevokedList } from '../../../src/base/env/tls/revoked-list.js';
 import { TlsError } from '../../../src/base/env/tls/settings.js';
 import { Watched } from '../../../src/base/env/tls/watched.js';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
@@ -148,12 +147,6 @@ describe('a certificate revocation list', () => {
       .map((pem) => new Certificate(new X509Certificate(pem).raw));
     const list = { issuer: chain[by === 'root' ? 2 : 1]!.subject, serials: new Set(['1']) };
     expect(checkRevoked([list], chain)).toBe(isRefused ? 'transport: certificate serial 01 revoked' : null);
-  });
-
-  test('that is missing refuses all certificates', () => {
-    const list = new RevokedList(join(ca.dir, 'nowhere.crl'));
-    expect(list.check([])).toBe(`open ${join(ca.dir, 'nowhere.crl')}: no such file or directory`);
-    expect(new RevokedList('').check([])).toBeNull();
   });
 });
 

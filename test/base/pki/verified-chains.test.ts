@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { connect as connectPlain, createServer } from 'node:net';
 import { connect } from 'node:tls';
@@ -160,6 +160,14 @@ describe('a listener that has accepted a certificate', () => {
     writeFileSync(client.cert, leaf + intermediate);
     expect(await accepts(client)).toBe(true);
     ca.revoke('crl', [which === 'leaf' ? leaf : intermediate]);
+    expect(await accepts(client)).toBe(false);
+  });
+
+  test('refuses it while the revocation list is missing', async () => {
+    const { ca, accepts } = await listen((root) => ({ crlFile: root.revoke('crl', []) }));
+    const client = ca.issue('client', {});
+    expect(await accepts(client)).toBe(true);
+    rmSync(`${ca.dir}/crl`);
     expect(await accepts(client)).toBe(false);
   });
 

@@ -16,6 +16,7 @@ const SLOWEST = [
   'e2e/backup',
   'e2e/restore-at-start',
   'e2e/cut-off',
+  'e2e/ended-certificates',
   'e2e/load-balancer',
   'e2e/releases',
   'cli/history/undo',

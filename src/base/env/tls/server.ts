@@ -1,24 +1,18 @@
 import type { Socket } from 'node:net';
-import type { SecureContextOptions } from 'node:tls';
 import { TLSSocket } from 'node:tls';
 import { Names } from '../../dns/name-lookup.js';
 import { altNames } from '../../pki/x509/hosts.js';
 import { Certificate } from '../../pki/x509/parse.js';
-import type { Trust } from '../../pki/x509/trust.js';
 import { presentedBy } from '../../pki/x509/trust.js';
 import { needsContextPerConnection } from '../../release/node-version.js';
 import type { Logger } from '../../util/interfaces/log.js';
 import { canonicalHost, remoteOf } from '../../util/net/addresses.js';
-import { checkAllowed, checkOrigin } from './check.js';
+import { checkOrigin } from './check.js';
 import { tlsErrorText } from './error-texts.js';
-import type { FileSource } from './files.js';
-import { readAuthorities, readPair } from './files.js';
-import { RevokedList } from './revoked-list.js';
 import type { TlsSettings } from './settings.js';
-import { checkSettings, requestsCertificate } from './settings.js';
+import { TlsFiles } from './tls-files.js';
 import type { Credentials } from './trust.js';
-import { credentialsOf } from './trust.js';
-import { Watched } from './watched.js';
+import { Verifier } from './verifier.js';
 
 /** Timeout of a handshake, as in etcd. */
 const HANDSHAKE_MS = 10_000;
@@ -37,8 +31,8 @@ export class TlsServer {
   readonly #settings: TlsSettings;
   readonly #options: TlsServerOptions;
   readonly #log: Logger;
-  readonly #credentials: Watched<Credentials>;
-  readonly #revoked: RevokedList;
+  readonly #files: TlsFiles;
+  readonly #verifier: Verifier;
   readonly #names = new Names();
   #current: Credentials;
   /** Connections that are neither accepted nor refused yet. */
@@ -46,20 +40,12 @@ export class TlsServer {
 
   /** @throws TlsError for missing or invalid files */
   constructor(settings: TlsSettings, options: TlsServerOptions) {
-    checkSettings(settings);
     this.#settings = settings;
     this.#options = options;
     this.#log = options.log.with({ caller: 'base/env/tls/server.ts' });
-    const { certFile, keyFile, trustedCaFile, crlFile } = settings;
-    const warn = (err: Error): void =>
-      this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message });
-    this.#credentials = new Watched(
-      [certFile, keyFile, trustedCaFile],
-      (source) => credentialsOf(serverOptions(settings, source), requestsCertificate(settings)),
-      warn,
-    );
-    this.#revoked = new RevokedList(crlFile, warn);
-    this.#current = this.#credentials.get();
+    this.#files = new TlsFiles(settings, 'listener', this.#log);
+    this.#verifier = new Verifier(this.#files, options.log);
+    this.#current = this.#files.credentials;
   }
 
   /** Starts the handshake with the current files. Nothing may have been read from the socket. */
@@ -67,14 +53,14 @@ export class TlsServer {
     this.#pending.add(plain);
     // The socket may fail before TLS handles its errors.
     plain.on('error', () => {});
-    void Promise.all([this.#credentials.refresh(), this.#revoked.refresh()]).then(() => {
+    void this.#files.refresh().then(() => {
       if (this.#pending.delete(plain) && plain.readable) this.#shakeHands(plain);
       else plain.destroy();
     });
   }
 
   #shakeHands(plain: Socket): void {
-    const credentials = this.#credentials.get();
+    const { credentials } = this.#files;
     if (credentials !== this.#current) this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
     this.#current = credentials;
     const { trust } = credentials;
@@ -90,6 +76,7 @@ export class TlsServer {
     };
     const socket = new TLSSocket(plain, options);
     this.#pending.add(socket);
+    if (trust !== null) this.#verifier.follow(socket);
     const refuse = (error: string): void => {
       if (this.#pending.delete(socket)) this.#logRefusal(socket, remote, error);
       socket.destroy();
@@ -110,7 +97,7 @@ export class TlsServer {
         if (!socket.destroyed && this.#pending.delete(socket)) this.onSecure(socket, name);
       };
       if (trust === null) accept('');
-      else this.#verify(socket, trust).then(accept, (err: Error) => refuse(err.message));
+      else this.#verify(socket).then(accept, (err: Error) => refuse(err.message));
     });
   }
 
@@ -123,15 +110,13 @@ export class TlsServer {
   }
 
   /** @returns the name for `onSecure`. @throws Error with the reason for a refusal */
-  async #verify(socket: TLSSocket, trust: Trust): Promise<string> {
+  async #verify(socket: TLSSocket): Promise<string> {
     const settings = this.#settings;
-    const chain = trust.verifyPeer(socket, { usage: 'client' });
-    const leaf = chain[0]!;
-    let why = checkAllowed(settings, leaf) ?? this.#revoked.check(chain);
+    const leaf = this.#verifier.verifyPeer(socket, { usage: 'client' })[0]!;
     if (this.#options.side === 'peer' && !settings.skipClientSanVerification) {
-      why ??= await checkOrigin(leaf, canonicalHost(socket.remoteAddress ?? ''), this.#names);
+      const why = await checkOrigin(leaf, canonicalHost(socket.remoteAddress ?? ''), this.#names);
+      if (why !== null) throw new Error(why);
     }
-    if (why !== null) throw new Error(why);
     socket.authorized = true;
     return settings.clientCertAuth ? leaf.commonName : '';
   }
@@ -154,18 +139,4 @@ function namesOf(socket: TLSSocket): Record<string, string[]> {
     // The certificate is missing or malformed, which the refusal says.
     return {};
   }
-}
-
-function serverOptions(settings: TlsSettings, source: FileSource): SecureContextOptions & { ca?: Buffer } {
-  const { certFile, keyFile, trustedCaFile, ciphers, minVersion, maxVersion } = settings;
-  return {
-    ...readPair(certFile, keyFile, source),
-    ...readAuthorities(trustedCaFile, source),
-    minVersion,
-    maxVersion,
-    ...(ciphers === '' ? {} : { ciphers }),
-    honorCipherOrder: true,
-    // Without it, OpenSSL fails the handshake of a client that offers an old session.
-    sessionIdContext: 'keel',
-  };
 }

@@ -1,20 +1,17 @@
 import { isIP } from 'node:net';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { connect } from 'node:tls';
-import type { Certificate } from './parse.js';
-import type { Trust } from './trust.js';
+import type { Role } from './trust.js';
 
 /**
  * Connects over TLS and verifies the server. A refused server's socket ends with an error, and does not emit `secureConnect`
  * alive: a listener for that event checks `destroyed`.
  * @param options `servername` is verified in place of `host`, if it is given
- * @param trust null to verify nothing
- * @param check further reasons to refuse the verified certificates
+ * @param trust throws to refuse the server; null to verify nothing
  */
 export function connectTls(
   options: ConnectionOptions & { readonly host: string },
-  trust: Trust | null,
-  check: (chain: readonly Certificate[]) => string | null = () => null,
+  trust: { verifyPeer(socket: TLSSocket, role: Role): unknown } | null,
 ): TLSSocket {
   const host = options.servername || options.host;
   // A server name is no address, and has no final dot (RFC 6066 section 3). Deno's HTTP/2 fails on an empty one.
@@ -25,8 +22,7 @@ export function connectTls(
   socket.cork();
   return socket.once('secureConnect', () => {
     try {
-      const why = check(trust.verifyPeer(socket, { usage: 'server', host }));
-      if (why !== null) throw new Error(why);
+      trust.verifyPeer(socket, { usage: 'server', host });
       socket.uncork();
     } catch (err) {
       socket.destroy(err as Error);

@@ -5,7 +5,7 @@ import { Certificate, idOf } from './parse.js';
 import { hasValidPolicies } from './policies.js';
 import { SentCertificates } from './sent-certificates.js';
 import { checkSignature, isSupported } from './signature.js';
-import type { Verified } from './verified-chains.js';
+import type { Now, Verified } from './verified-chains.js';
 import { keyOf, VerifiedChains } from './verified-chains.js';
 
 const USAGES = { server: idOf('1.3.6.1.5.5.7.3.1'), client: idOf('1.3.6.1.5.5.7.3.2') };
@@ -45,12 +45,17 @@ export class Trust {
    */
   verifyPeer(socket: TLSSocket, role: Role, presented: readonly Buffer[] = presentedBy(socket)): Certificate[] {
     if (presented.length === 0) throw new Error(`tls: ${role.usage} didn't provide a certificate`);
-    try {
-      const result = this.#verifySent(socket, role, presented);
-      return [...new Set([...result.presented, ...result.chain])];
-    } catch (err) {
-      throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
-    }
+    return certificatesOf(() => this.#verifySent(socket, role, presented));
+  }
+
+  /**
+   * Verifies a peer that other authorities have accepted. No validity period counts: the peer's certificate may have expired since
+   * its handshake, and a renewed authority may not have been valid then.
+   * @param known the earlier result of `verifyPeer`. @returns and @throws as that does
+   */
+  verifyAgain(known: readonly Certificate[], role: Role): Certificate[] {
+    const raws = known.map(({ raw }) => raw);
+    return certificatesOf(() => this.#verifyCached(raws, () => known, role, null));
   }
 
   #verifySent(socket: TLSSocket, role: Role, presented: readonly Buffer[]): Verified {
@@ -73,7 +78,7 @@ export class Trust {
   }
 
   /** The leaf and a server's host are checked each time. Only the parsing and the search for a chain are saved. */
-  #verifyCached(raws: readonly Buffer[], parse: () => readonly Certificate[], role: Role, now: number): Verified {
+  #verifyCached(raws: readonly Buffer[], parse: () => readonly Certificate[], role: Role, now: Now): Verified {
     const key = keyOf(role.usage, raws);
     const cached = this.#verified.get(key, now);
     const presented = cached?.presented ?? parse();
@@ -86,7 +91,7 @@ export class Trust {
     return verified;
   }
 
-  #findChain(presented: readonly Certificate[], usage: string, now: number): Certificate[] {
+  #findChain(presented: readonly Certificate[], usage: string, now: Now): Certificate[] {
     const leaf = presented[0]!;
     if (!isSupported(leaf.key)) throw new Error('x509: unsupported type or size of public key');
     let refusal: string | null = null;
@@ -118,9 +123,19 @@ export class Trust {
   }
 }
 
+/** @returns each certificate of the result once, the leaf first. @throws Error with Go's text */
+function certificatesOf(verify: () => Verified): Certificate[] {
+  try {
+    const { presented, chain } = verify();
+    return [...presented, ...chain.filter((one) => !presented.some(({ raw }) => raw.equals(one.raw)))];
+  } catch (err) {
+    throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
+  }
+}
+
 interface Search {
   readonly intermediates: readonly Certificate[];
-  readonly now: number;
+  readonly now: Now;
   signatures: number;
   /** Why the first possible issuer was not accepted. */
   hint: string;
@@ -142,9 +157,9 @@ function isSameEntity(a: Certificate, b: Certificate): boolean {
   return a.subject.equals(b.subject) && a.spki.equals(b.spki) && names(a).equals(names(b));
 }
 
-function checkAlone({ hasUnknownCritical, notBefore, notAfter }: Certificate, now: number): string | null {
+function checkAlone({ hasUnknownCritical, notBefore, notAfter }: Certificate, now: Now): string | null {
   if (hasUnknownCritical) return 'x509: unhandled critical extension';
-  if (notBefore <= now && now <= notAfter) return null;
+  if (now === null || (notBefore <= now && now <= notAfter)) return null;
   const text = (time: number): string => new Date(time).toISOString().replace(/\.\d+/, '');
   const bound = now < notBefore ? `before ${text(notBefore)}` : `after ${text(notAfter)}`;
   return `x509: certificate has expired or is not yet valid: current time ${text(now)} is ${bound}`;

@@ -3,6 +3,9 @@ import type { Certificate } from './parse.js';
 /** Total size of the presented chains in one cache, in bytes. That is a few hundred ordinary chains. */
 export const CHAIN_BYTES_MAX = 512 * 1024;
 
+/** Unix time in ms at which certificates must be valid; null if their validity periods do not count. */
+export type Now = number | null;
+
 /** The result of a successful verification. Both lists begin with the leaf. */
 export interface Verified {
   readonly presented: readonly Certificate[];
@@ -21,9 +24,10 @@ export class VerifiedChains {
   #bytes = 0;
 
   /** @returns the cached result, if every certificate of its chain, the CA included, is valid at `now` */
-  get(key: string, now: number): Verified | undefined {
+  get(key: string, now: Now): Verified | undefined {
     const entry = this.#entries.get(key);
-    if (!entry?.chain.every(({ notBefore, notAfter }) => notBefore <= now && now <= notAfter)) return undefined;
+    if (!entry?.chain.every(({ notBefore, notAfter }) => now === null || (notBefore <= now && now <= notAfter)))
+      return undefined;
     this.set(key, entry);
     return entry;
   }

@@ -1,5 +1,6 @@
 import type { Server as HttpServer } from 'node:http';
 import * as net from 'node:net';
+import { CLOSING_SOON } from '../../../base/util/net/closing-soon.js';
 import { readAsStream } from '../../../base/util/net/http-over-tls.js';
 import { readHead } from '../../../base/util/net/read-head.js';
 import { rememberBelowTls } from '../../../base/util/net/tcp-reset.js';
@@ -217,6 +218,7 @@ export class ClientPort {
     if (socket.destroyed) return;
     const served = { servedAt: performance.now(), connection };
     this.#served.add(served);
+    socket.once(CLOSING_SOON, () => connection.drain());
     socket.once('close', () => this.#served.delete(served));
   }
 }
