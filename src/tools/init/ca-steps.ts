@@ -28,12 +28,8 @@ export function caRound({ cluster: { members }, users }: Plan, { round, recovers
       IMPORT_AGAIN,
     );
   if (round === 3) {
-    const restarts = members.map(({ host }) => `${WAIT_FOR_ALL} && ssh root@${host} systemctl restart keel`);
     steps.push(
-      step('Restart one member at a time, to close the connections that old certificates have opened.', [
-        ...restarts,
-        WAIT_FOR_ALL,
-      ]),
+      step('Wait until the members have closed the connections of old certificates.', ['sleep 15', WAIT_FOR_ALL]),
     );
   }
   // Whoever has found the lost folder is root until round 3, and could have changed the password again.
