@@ -130,6 +130,8 @@ describe.each<[string, Kind[], object]>([
     await Promise.all(clients.map((client) => client.put('k', '')));
     const [termsBefore, logBytes] = [await terms(), cluster.names.map((name) => logOf(name).length)];
     for (const name of cluster.names) certify(name, next);
+    // A dial that has begun with an old certificate must end before the next step.
+    await sleep(5000);
     // The last member keeps the old CA, so its peers must make it dial anew.
     for (const name of ['m1', 'm2']) trust(name, next);
     const end = performance.now() + PROMISED_MS;
