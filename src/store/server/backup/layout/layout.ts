@@ -72,7 +72,12 @@ const LINK_BYTES = 128;
 
 /** Returns an entry's link: a hash that tells apart the entries of two clusters at the same index. Never 0. */
 export function linkOf({ term, data }: Entry): number {
-  return crc32c(data.subarray(-LINK_BYTES), crc32c(data.subarray(0, LINK_BYTES), term >>> 0)) >>> 0 || 1;
+  return linkSum(term, data) || 1;
+}
+
+/** Returns the CRC of which a link is made. */
+export function linkSum(term: number, data: Buffer): number {
+  return crc32c(data.subarray(-LINK_BYTES), crc32c(data.subarray(0, LINK_BYTES), term >>> 0)) >>> 0;
 }
 
 export function linksDiffer(a: number, b: number): boolean {

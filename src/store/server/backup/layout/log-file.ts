@@ -4,6 +4,7 @@ import { decodeEntry, entryWire } from '../../../../base/wire/index.js';
 import type { Entry } from '../../../raft/index.js';
 import type { BackupFile, Bounds, HistoryMark } from './layout.js';
 import { DamagedFile, linkOf, linksDiffer } from './layout.js';
+import { eraseSecrets, hasSecrets } from './login-secrets.js';
 
 /*
  * A file of the log, before it is compressed. All numbers are big-endian.
@@ -32,13 +33,17 @@ export function bodyBytes(entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** @param out has the length of `bodyBytes` */
+/**
+ * Copies entries for the backup, without the secrets of logins.
+ * @param out has the length of `bodyBytes`
+ */
 export function writeBody(out: Buffer, revision: number, entries: readonly Entry[]): Buffer {
   let at = putUint32(out, out.writeDoubleBE(revision, 0), entries.length);
   for (const entry of entries) {
     const wire = entryWire(entry);
     out.set(wire, putUint32(out, at, wire.length));
     at += 4 + wire.length;
+    if (hasSecrets(entry)) eraseSecrets(decodeEntry(out.subarray(at - wire.length, at)));
   }
   return out;
 }
