@@ -13,7 +13,7 @@ import { outliveReaders } from './closed-pipes.js';
 import { inertGateWarnings } from './flags/feature-gates.js';
 import type { Parsed } from './flags/flag-set.js';
 import { FlagValueError, parseLine, ShadowedError, UsageError, withVariables } from './flags/flag-set.js';
-import { overriddenByFile, readConfigFile } from './server/config-file.js';
+import { besideFile, readConfigFile } from './server/config-file.js';
 import { createLogger, toggleDebug } from './server/logging.js';
 import type { ServerConfig } from './server/server-config.js';
 import { ConfigError, serverConfig } from './server/server-config.js';
@@ -27,11 +27,12 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     process.stdout.write(serverUsage());
     return;
   }
+  let line: Parsed;
   let parsed: Parsed;
   let config: ServerConfig;
   let logger: JsonLogger;
   try {
-    const line = parseLine(serverFlags, args);
+    line = parseLine(serverFlags, args);
     if (line.values.get('version') === true) {
       printVersion();
       return;
@@ -44,7 +45,7 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
     return;
   }
   requireNode();
-  await run(config, parsed, logger);
+  await run(config, line, parsed, logger);
 }
 
 /**
@@ -60,17 +61,16 @@ async function settings(line: Parsed, { ETCD_IMPORT_ETCD_DATA, ...env }: NodeJS.
 }
 
 async function fromFile(path: string, line: Parsed, env: NodeJS.ProcessEnv): Promise<Parsed> {
-  const parsed = await readConfigFile(serverFlags, path);
-  return { ...parsed, notes: [...parsed.notes, ...overriddenByFile(serverFlags, line, env, path)] };
+  return besideFile(serverFlags, await readConfigFile(serverFlags, path), line, env);
 }
 
 function optionsOf({ options, member }: ServerConfig): StartOptions {
   return { ...options, config: member };
 }
 
-async function rereadOptions(file: string): Promise<StartOptions> {
+async function rereadOptions(file: string, line: Parsed): Promise<StartOptions> {
   await prefetch([file]);
-  return optionsOf(serverConfig(await readConfigFile(serverFlags, file)));
+  return optionsOf(serverConfig(await settings(line, process.env)));
 }
 
 /** Prints etcd's four lines; test suites for etcd parse the first. */
@@ -123,7 +123,7 @@ function logSettings(log: Logger, { given, notes, values }: Parsed): void {
   }
 }
 
-async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Promise<void> {
+async function run(config: ServerConfig, line: Parsed, parsed: Parsed, logger: JsonLogger): Promise<void> {
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   outliveReaders();
   logSettings(log, parsed);
@@ -142,7 +142,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
     const options = {
       ...optionsOf(config),
       logger,
-      ...(file && { rereadOptions: () => rereadOptions(file) }),
+      ...(file && { rereadOptions: () => rereadOptions(file, line) }),
     };
     // With --members-file a removed member starts again, and joins once it is listed.
     do {

@@ -33,6 +33,10 @@ export function parseListenUrl(url: string, flag: string): ListenTarget {
   return { kind: 'tcp', scheme, secure: scheme === 'https', host, port: Number(port) };
 }
 
+export function isSecureUrl(url: string): boolean {
+  return /^(?:https|unixs):/.test(url);
+}
+
 /**
  * Address to bind as host:port. `localhost` is the IPv4 loopback, as in etcd: Node would use the first address in the
  * machine's hosts file.

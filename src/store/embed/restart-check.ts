@@ -17,6 +17,7 @@ import { PeerProbe } from './peer-probe.js';
 import { checkedOptions, configuredLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { withLegacyOptions } from './start-options.js';
+import { checkTlsIsUsed } from './tls-check.js';
 
 /** The settings that cannot be tried beside the running member, by their names in a configuration file. */
 const UNTRIED: Readonly<Record<string, (options: StartOptions) => unknown>> = {
@@ -49,6 +50,7 @@ async function checkRestart(env: Env, member: Member, running: StartOptions): Pr
   const next = withLegacyOptions(checkedOptions((await running.rereadOptions?.()) ?? running));
   const { clientTls = {}, peerTls = {} } = next;
   const config = { ...member.config, ...next.config };
+  checkTlsIsUsed(next);
   configuredLimitsOf(next);
   memoryBudgetOf(next.config?.memoryBudget);
   await checkBackup(nullLogger, config);

@@ -24,6 +24,7 @@ import { Running } from './running-member.js';
 import { checkedOptions, configuredLimitsOf } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
+import { checkTlsIsUsed } from './tls-check.js';
 import { openTracer } from './tracing.js';
 
 export { isDataFailure } from '../server/index.js';
@@ -52,6 +53,7 @@ export async function startMemberOn(
 ): Promise<RunningMember> {
   requireNode();
   const options = withLegacyOptions(checkedOptions(given));
+  checkTlsIsUsed(options);
   const configuredLimits = configuredLimitsOf(options);
   const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
   const { buffer } = poolsOf({ ...options.config, memoryBudget });

@@ -1,6 +1,6 @@
 /** Reads the YAML of a configuration file. etcd's parser takes more than the standard allows, and so does this one. */
 import type { Document, Scalar, YAMLError } from 'yaml';
-import { isCollection, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
+import { isCollection, isMap, isNode, isPair, isScalar, parseAllDocuments, parseDocument, visit } from 'yaml';
 
 /** YAML 1.1, as in etcd: `yes` and `on` are true. */
 const OPTIONS = { version: '1.1', merge: true, uniqueKeys: false, logLevel: 'error' } as const;
@@ -15,16 +15,23 @@ const MARKER = /^(?:---|\.\.\.)(?!\S)/;
 
 export interface Yaml {
   readonly value: unknown;
-  /** Each is a sentence about a part of the file that has no effect. */
-  readonly warnings: readonly string[];
+  readonly lost: readonly Lost[];
+}
+
+/** A part of the file that has no effect. */
+export interface Lost {
+  /** Its settings, as whole files would have them. They lack the keys to which the file gives a later value on purpose. */
+  readonly files: readonly unknown[];
+  readonly warning: string;
+  readonly remedy: string;
 }
 
 /** Reads the first document of the text. @throws Error */
 export function parseYaml(source: string): Yaml {
   const { text, document } = parseLeniently(source);
-  const warnings = [...repeatedKeys(text, document), ...ignoredLines(text, document)];
+  const lost = [...repeatedKeys(text, document), ...ignoredLines(text, document)];
   visit(document, { Scalar: (_, scalar) => restoreText(scalar) });
-  return { value: document.toJS({ maxAliasCount: ALIASES_MAX }), warnings };
+  return { value: document.toJS({ maxAliasCount: ALIASES_MAX }), lost };
 }
 
 /** Returns the value that a word has without quotes. */
@@ -91,42 +98,61 @@ function enclosingStart(document: Document.Parsed, at: number): number | null {
   return start;
 }
 
-function repeatedKeys(text: string, document: Document.Parsed): string[] {
-  const warnings: string[] = [];
+function repeatedKeys(text: string, document: Document.Parsed): Lost[] {
+  const lost: Lost[] = [];
+  const remedy = 'write it only once';
   visit(document, {
-    Map(_, map) {
+    Map(_, map, path) {
+      const asFile = (name: string, value: unknown): unknown =>
+        path.filter(isPair).reduceRight((inner, { key }) => ({ [String(key)]: inner }), { [name]: value });
       // The names of settings are read without regard to case.
-      const seen = new Set<string>();
+      const seen = new Map<string, unknown>();
       for (const { key, value } of map.items) {
         if (!isScalar(key)) continue;
         const repeated = (name: string): string =>
           `${name} is repeated on line ${lineOf(text, key.range?.[0] ?? 0)} of the configuration file`;
         const name = key.source ?? '';
         if (name === '<<') {
-          for (const merged of keysOf(value, document).filter((one) => seen.has(one.toLowerCase())))
-            warnings.push(`${repeated(merged)}, by a merge; its earlier value counts, where etcd takes the merged one`);
-        } else if (seen.has(name.toLowerCase())) warnings.push(`${repeated(name)}; only its last value counts`);
-        seen.add(name.toLowerCase());
+          for (const [merged, its] of entriesOf(value, document).filter(([one]) => seen.has(one.toLowerCase()))) {
+            const warning = `${repeated(merged)}, by a merge; its earlier value counts, where etcd takes the merged one`;
+            lost.push({ files: [asFile(merged, its)], warning, remedy });
+          }
+        } else if (seen.has(name.toLowerCase())) {
+          const later = new Map(entriesOf(value, document));
+          const dropped = entriesOf(seen.get(name.toLowerCase()), document).filter(([one]) => !later.has(one));
+          const warning = `${repeated(name)}; only its last value counts`;
+          lost.push({ files: dropped.map(([one, its]) => asFile(name, { [one]: its })), warning, remedy });
+        }
+        seen.set(name.toLowerCase(), value);
       }
     },
   });
-  return warnings;
+  return lost;
 }
 
-/** Returns the keys that a merge brings in, from one section or from a list of sections. */
-function keysOf(merged: unknown, document: Document.Parsed): string[] {
-  if (!isNode(merged)) return [];
-  return [merged.toJS(document, { maxAliasCount: ALIASES_MAX })]
+/** Returns the keys and values of a section, or of a list of sections. Other nodes have none. */
+function entriesOf(node: unknown, document: Document.Parsed): [string, unknown][] {
+  if (!isNode(node)) return [];
+  return [node.toJS(document, { maxAliasCount: ALIASES_MAX })]
     .flat()
-    .flatMap((section) => Object.keys(section ?? {}));
+    .flatMap((section) => (typeof section === 'object' ? Object.entries(section ?? {}) : []));
 }
 
-/** Warns if more than comments and document markers follow the document. */
-function ignoredLines(text: string, { contents }: Document.Parsed): string[] {
+/** Finds what follows the document, unless that is only comments and document markers. */
+function ignoredLines(text: string, { contents }: Document.Parsed): Lost[] {
   const next = skip(text, contents?.range[1] ?? text.length, BLANKS_AND_MARKERS);
   if (next === text.length) return [];
   const line = lineOf(text, next);
-  return [`the configuration file is ignored from line ${line} on, since its first YAML document ends before that`];
+  const warning = `the configuration file is ignored from line ${line} on, since its first YAML document ends before that`;
+  const files = parseAllDocuments(' '.repeat(columnOf(text, next)) + text.slice(next), OPTIONS).map((document) => {
+    try {
+      return document.toJS({ maxAliasCount: ALIASES_MAX });
+    } catch {
+      // etcd does not read this far, so these lines need not be valid.
+      return null;
+    }
+  });
+  return [{ files, warning, remedy: 'move it into that document' }];
 }
 
 /** etcd takes these for text: a date, `12:30`, words such as `e1` and `.` that the library reads as NaN, and `!!binary`. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { formatDurationMs } from '../../../src/base/go/duration.js';
 import { readConfigFile } from '../../../src/cli/keel/server/config-file.js';
 import { serverConfig } from '../../../src/cli/keel/server/server-config.js';
@@ -98,3 +98,31 @@ test('a drawn configuration file gives Keel the settings that it gives etcd', ne
   });
   await checkAsync(property, { runs: 20 });
 });
+
+test(
+  'neither program reads TLS settings at the top of the file of a member without TLS',
+  needs('etcd-3.7'),
+  async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'keel-config-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const file = join(dir, 'etcd.yaml');
+    const leftovers = ['cert-file: gone', 'key-file: gone', 'trusted-ca-file: gone', 'client-cert-auth: true'];
+    for (const kind of ['etcd', 'keel'] as const) {
+      const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+      const urls = [`listen-client-urls: ${client}`, `listen-peer-urls: ${peer}`, `data-dir: ${join(dir, kind)}`];
+      writeFileSync(file, [...urls, ...leftovers, ...leftovers.map((line) => `peer-${line}`)].join('\n'));
+      const flags = ['--config-file', file];
+      const member = new MemberProcess({
+        kind,
+        etcd: 'etcd-3.7',
+        name: kind,
+        flags,
+        logFile: join(dir, `${kind}.log`),
+      });
+      member.start();
+      onTestFinished(() => member.kill9());
+      await member.ready();
+      expect((await fetch(`${client}/health`)).status).toBe(200);
+    }
+  },
+);

@@ -186,7 +186,6 @@ discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' 
     ['proxy: off\ndiscovery-endpoints: ""', '', null],
     ['log-level: Warning', 'log-level: warn', null],
     ['log-level: dpanic', 'log-level: panic', null],
-    ['peer-transport-security: {cert-allowed-cn: a}', '', 'not "a"; it is ignored'],
     ['experimental-initial-corrupt-check: 1', '', 'takes true or false, not 1; it is ignored'],
   ])('%j means the same as %j', async (text, plain, warning) => {
     const parsed = await read(text);

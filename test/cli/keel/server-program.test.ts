@@ -65,6 +65,17 @@ describe('keel server', skipFor(missing('keel')), () => {
     return { status, level, msg, error: plain(error) };
   };
 
+  test('does not start without a protection that a flag or a variable asks for beside a configuration file', () => {
+    writeFileSync(
+      join(folder, 'open.yaml'),
+      'listen-client-urls: http://127.0.0.1:0\nlisten-peer-urls: http://127.0.0.1:0',
+    );
+    const { status, error } = ours(['--config-file=open.yaml', '--ui=false'], { KEEL_AUDIT_LOG_PATH: 'audit.log' });
+    expect(status).toBe(1);
+    expect(error).toContain('--ui is ignored beside --config-file; put it into open.yaml as ui, or remove it');
+    expect(error).toContain('KEEL_AUDIT_LOG_PATH is ignored beside --config-file');
+  });
+
   // Each case costs a process. The others run below, in the comparison with a real etcd.
   test.each(wrongUse.slice(0, 2))('prints the usage for %s', (_name, args) => {
     const { status, first, stdout } = run(keel, args);

@@ -110,6 +110,11 @@ export function byEitherName({ values, given }: Given, name: string): FlagValue 
   return values.get(given.has(older) ? older : name) as FlagValue;
 }
 
+/** Returns the current name of a flag that may be named by its older one. */
+export function currentName(name: string): string {
+  return RENAMED.find((one) => name === `experimental-${one}`) ?? name;
+}
+
 /** Returns a warning for each gate without effect that --feature-gates names. */
 export function inertGateWarnings({ values }: Given): string[] {
   const named = parseGates(values.get('feature-gates') as string);

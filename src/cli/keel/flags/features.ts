@@ -244,7 +244,7 @@ export const GENERAL = group('General', [
     'config-file',
     'string',
     '',
-    'Path to the server configuration file (YAML or JSON). Other flags and variables are then ignored.',
+    'Path to the server configuration file (YAML or JSON). Other flags and variables are then ignored, and one that asks for a protection which the file lacks stops the start.',
   ],
   ['version', 'bool', 'false', 'Print the version and exit.'],
 ]);

@@ -34,8 +34,21 @@ export interface Parsed {
   readonly given: ReadonlySet<string>;
   /** Messages to log once there is a logger. */
   readonly notes: readonly Note[];
+  /** Settings that were written, but do not count. */
+  readonly ignored: readonly Ignored[];
   /** Configuration file, if the values come from one. */
   readonly file?: string;
+}
+
+export interface Ignored {
+  /** The flag that was meant. */
+  readonly name: string;
+  /** As it was written, if the flag does not take it. */
+  readonly value: FlagValue;
+  /** Names the setting as it was written, and says why it does not count. */
+  readonly reason: string;
+  /** Says how to make it count. */
+  readonly remedy: string;
 }
 
 export interface Note {
@@ -91,7 +104,7 @@ export function parseLine(flags: readonly Flag[], args: readonly string[]): Pars
     }
     given.add(name);
   }
-  return { values, given, notes: [] };
+  return { values, given, notes: [], ignored: [] };
 }
 
 /** Builds the error for a word in place of a flag: usually the value of a boolean, or a flag without dashes. */
@@ -149,6 +162,7 @@ export function withVariables(
   const values = new Map(line.values);
   const given = new Set(line.given);
   const notes: Note[] = [...line.notes];
+  const ignored = [...line.ignored];
   const byVariable = new Map<string, Flag>();
   // Container images set ETCD_VERSION, which must not print the version.
   const sorted = flags.filter(({ name }) => name !== 'version').sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -189,8 +203,30 @@ export function withVariables(
         ...(meant === '' ? {} : { 'did-you-mean': meant }),
       },
     });
+    for (const flag of misspelled(typed, sorted)) {
+      const remedy = `name it ${variable(prefix, flag.name)}`;
+      ignored.push({ name: flag.name, value: valueOrText(flag, value), reason: `${name} is unknown`, remedy });
+    }
   }
-  return { values, given, notes };
+  return { values, given, notes, ignored };
+}
+
+/** Returns the flags from which a word differs only by a slip. The mere beginning of a name is no slip. */
+export function misspelled(word: string, flags: readonly Flag[]): Flag[] {
+  const alike = flags.filter(({ name }) => name.length <= word.length + 2);
+  const near = nearest(
+    word,
+    alike.map(({ name }) => name),
+  );
+  return alike.filter(({ name }) => near.includes(name));
+}
+
+export function valueOrText(flag: Flag, text: string): FlagValue {
+  try {
+    return parseValue(flag, text);
+  } catch {
+    return text;
+  }
 }
 
 /**

@@ -1,29 +1,20 @@
 import { causeOf } from '../../../base/util/files/system-error.js';
 import { readText } from '../../../base/util/files/text-file.js';
-import { getOwn } from '../../../base/util/objects/own.js';
 import { nearest } from '../../../base/util/text/did-you-mean.js';
 import type { Yaml } from '../../../tools/config/config-yaml.js';
+import { currentName } from '../flags/feature-gates.js';
 import { PAST_FLAGS } from '../flags/features.js';
-import type { Flag, Note, Parsed } from '../flags/flag-set.js';
-import { defaults, FlagValueError, variable } from '../flags/flag-set.js';
+import type { Flag, Ignored, Note, Parsed } from '../flags/flag-set.js';
+import { defaults, FlagValueError, valueOrText, variable } from '../flags/flag-set.js';
+import type { FlagValue } from '../flags/flag-value.js';
+import type { Key } from './config-keys.js';
+import { hasTlsPort, isObject, isSection, keyOf, keysOf, meantBy, sideOf } from './config-keys.js';
 import { settingOf, wrongValue } from './config-value.js';
 
 const LOADED =
   'loaded server configuration, other configuration command line flags and environment variables will be ignored if provided';
 
-type Section = (key: string) => string;
-
-/** Sections of the file, with the flag name for each of their keys. */
-const SECTIONS: Readonly<Record<string, Section>> = {
-  'client-transport-security': (key) => (key.startsWith('allowed-') ? `client-cert-${key}` : key),
-  'peer-transport-security': (key) => (key.startsWith('allowed-') ? `peer-cert-${key}` : `peer-${key}`),
-  'discovery-config': (key) => `discovery-${key === 'username' ? 'user' : key}`,
-  'socket-options': (key) => `socket-${key}`,
-};
-
-const OTHER_NAMES: Readonly<Record<string, string>> = {
-  'experimental-snapshot-catch-up-entries': 'experimental-snapshot-catchup-entries',
-};
+const NO_SETTINGS = ['config-file', 'version'];
 
 /** etcd 3.7 has these settings only in a section, only as flags, or no longer. At the top of its file they may have any value. */
 const UNREAD_PREFIXES = /^(?:experimental|proxy|raft|socket|peer|discovery(?!-srv))-[^.]+$/;
@@ -45,24 +36,41 @@ const UNREAD_KEYS = new Set([
 const UNREAD_IN_SECTION = /-transport-security\.(?:client-)?(?:cert-allowed-|crl-file)/;
 
 /**
- * Reads a configuration file in YAML, which includes JSON. Keys are the flags' names; unknown keys only cause a
- * warning.
+ * Reads a configuration file in YAML, which includes JSON. Keys are the flags' names. A key that does not count causes a warning, and is
+ * listed as ignored.
  * @throws FlagValueError
  */
 export async function readConfigFile(flags: readonly Flag[], path: string): Promise<Parsed> {
   // Imported here, since a start without a file does not need the YAML library.
   const { parseYaml, unquoted } = await import('../../../tools/config/config-yaml.js');
-  const { fields, warnings } = load(path, parseYaml);
+  const { fields, lost } = load(path, parseYaml);
   const byName = new Map(flags.map((flag) => [flag.name, flag]));
   const values = defaults(flags);
   const given = new Set<string>();
   const notes: Note[] = [{ level: 'info', msg: LOADED, fields: { path } }];
+  const ignored: Ignored[] = [];
   const warn = (msg: string): void => void notes.push({ level: 'warn', msg, fields: { path } });
-  for (const warning of warnings) warn(warning);
-  const take = (key: string, name: string, value: unknown, place = key): void => {
-    const flag = byName.get(name);
-    if (flag === undefined) notes.push(unknownKey(path, key, byName.keys()));
-    if (flag === undefined || value === null || name === 'config-file' || name === 'version') return;
+  const keys = keysOf(fields);
+  const misfit = keys.find(({ name }) => isSection(name));
+  if (misfit !== undefined) throw wrongValue(misfit.name, 'indented lines of "name: value"', misfit.value);
+
+  /** Whether this is a TLS setting at the top of the file for a side without TLS. Such leftovers are common, since etcd reads none. */
+  const isLeftover = ({ isAtTop }: Key, name: string): boolean => {
+    const side = isAtTop ? sideOf(name) : null;
+    return side !== null && !hasTlsPort(side, values);
+  };
+  const ignore = (key: Key, flag: Flag, reason: string, remedy: string): void => {
+    if (key.value === null || isLeftover(key, flag.name)) return;
+    let value: FlagValue;
+    try {
+      value = settingOf(flag, key.place, key.value, unquoted);
+    } catch {
+      value = key.value ? String(key.value) : '';
+    }
+    ignored.push({ name: flag.name, value, reason, remedy });
+  };
+  const take = (key: Key, flag: Flag): void => {
+    const { name, place, value } = key;
     // Templates write '' for URLs and choices that they leave at the default.
     if (value === '' && (flag.kind === 'urls' || flag.choices !== undefined)) return;
     try {
@@ -73,35 +81,60 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
     } catch (err) {
       if (!(err instanceof FlagValueError) || !mayIgnore(flag, place, value)) throw err;
       warn(`${err.message}; it is ignored, as in etcd`);
+      ignore(key, flag, err.message, 'correct its value');
     }
   };
-  for (const [written, value] of Object.entries(fields)) {
-    const key = written.toLowerCase();
-    const section = getOwn(SECTIONS, key);
-    if (section === undefined) take(key, getOwn(OTHER_NAMES, key) ?? key, value);
-    else if (value !== null) {
-      if (!isObject(value)) throw wrongValue(key, 'indented lines of "name: value"', value);
-      for (const [inner, v] of key === 'discovery-config' ? leaves(value) : Object.entries(value))
-        take(inner, section(inner.toLowerCase()), v, `${key}.${inner}`);
+
+  for (const { warning } of lost) warn(warning);
+  const known = keys.filter(({ name, value }) => byName.has(name) && value !== null && !NO_SETTINGS.includes(name));
+  const tlsAtTop = known.filter(({ isAtTop, name }) => isAtTop && sideOf(name) !== null);
+  // The URLs and the sections are read first, because they decide what the TLS settings at the top mean.
+  for (const key of known) if (!tlsAtTop.includes(key)) take(key, byName.get(key.name)!);
+  const inSections = new Set(given);
+  for (const key of tlsAtTop) {
+    const flag = byName.get(key.name)!;
+    if (isLeftover(key, key.name) && !isObject(key.value) && key.value !== '-') {
+      warn(`${key.place} is ignored, as in etcd: it is outside its section, and no ${sideOf(key.name)} URL has TLS`);
+    } else if (inSections.has(currentName(key.name))) {
+      const reason = `${key.place} at the top of the configuration file is ignored, since its section has that setting too`;
+      warn(reason);
+      ignore(key, flag, reason, `give its value to ${keyOf(key.name)}`);
+    } else take(key, flag);
+  }
+  for (const key of keys.filter(({ name }) => !byName.has(name))) {
+    notes.push(unknownKey(path, key.written, byName.keys()));
+    for (const flag of meantBy(key, flags))
+      ignore(key, flag, `${key.place} is unknown in the configuration file`, `write it as ${keyOf(flag.name)}`);
+  }
+  for (const { files, warning, remedy } of lost) {
+    for (const key of files.filter(isObject).flatMap(keysOf)) {
+      for (const flag of meantBy(key, flags)) ignore(key, flag, `${key.place} has no effect: ${warning}`, remedy);
     }
   }
-  return { values, given, notes, file: path };
+  return { values, given, notes, ignored, file: path };
 }
 
 /**
- * Warns of each flag and variable that was given beside the file. As in etcd, they have no effect. Their values are left out,
+ * Adds the flags and variables that were given beside the file. As in etcd, they have no effect. The warnings leave out their values,
  * since one may be a secret.
  */
-export function overriddenByFile(flags: readonly Flag[], line: Parsed, env: NodeJS.ProcessEnv, path: string): Note[] {
-  const settings = flags.filter(({ name }) => name !== 'config-file' && name !== 'version');
-  return settings.flatMap(({ name }) => {
-    const variables = [variable('ETCD', name), variable('KEEL', name)].filter((one) => env[one]);
-    const ignored = line.given.has(name) ? [`--${name}`, ...variables] : variables;
-    return ignored.map((what): Note => {
-      const msg = `${what} is ignored beside --config-file; put the setting into that file`;
-      return { level: 'warn', msg, fields: { path } };
-    });
-  });
+export function besideFile(flags: readonly Flag[], file: Parsed, line: Parsed, env: NodeJS.ProcessEnv): Parsed {
+  const path = file.file!;
+  const notes = [...file.notes];
+  const ignored = [...file.ignored];
+  for (const flag of flags.filter(({ name }) => !NO_SETTINGS.includes(name))) {
+    const { name } = flag;
+    const ignore = (what: string, value: FlagValue): void => {
+      const reason = `${what} is ignored beside --config-file`;
+      notes.push({ level: 'warn', msg: `${reason}; put the setting into that file`, fields: { path } });
+      ignored.push({ name, value, reason, remedy: `put it into ${path} as ${keyOf(name)}` });
+    };
+    if (line.given.has(name)) ignore(`--${name}`, line.values.get(name)!);
+    for (const one of [variable('ETCD', name), variable('KEEL', name)]) {
+      if (env[one]) ignore(one, valueOrText(flag, env[one]));
+    }
+  }
+  return { ...file, notes, ignored };
 }
 
 /** Whether a wrong value causes only a warning, since etcd starts with it. A feature that Keel lacks is never ignored. */
@@ -110,11 +143,6 @@ function mayIgnore(flag: Flag, place: string, value: unknown): boolean {
   if (isObject(value) || value === '-') return false;
   const isUnread = UNREAD_PREFIXES.test(place) || UNREAD_KEYS.has(place) || UNREAD_IN_SECTION.test(place);
   return isUnread && flag.unbuilt === undefined;
-}
-
-/** Lists the settings of a section that has sections of its own, such as `client` and `secure`. */
-function leaves(section: Record<string, unknown>): [string, unknown][] {
-  return Object.entries(section).flatMap(([key, value]) => (isObject(value) ? leaves(value) : [[key, value]]));
 }
 
 function unknownKey(path: string, key: string, names: Iterable<string>): Note {
@@ -126,7 +154,7 @@ function unknownKey(path: string, key: string, names: Iterable<string>): Note {
 function load(
   path: string,
   parseYaml: (text: string) => Yaml,
-): { fields: Record<string, unknown>; warnings: readonly string[] } {
+): { fields: Record<string, unknown>; lost: Yaml['lost'] } {
   let text: string;
   try {
     text = readText(path);
@@ -147,9 +175,5 @@ function load(
       `${path} takes lines of "name: value", not ${Array.isArray(fields) ? 'a list' : 'a single value'}`,
     );
   }
-  return { fields, warnings: yaml.warnings };
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return { fields, lost: yaml.lost };
 }

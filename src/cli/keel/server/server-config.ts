@@ -10,6 +10,7 @@ import type { FlagValue } from '../flags/flag-value.js';
 import { parseValue } from '../flags/flag-value.js';
 import type { LogConfig } from './logging.js';
 import { logConfig, rotationOf } from './logging.js';
+import { mustHaveProtections } from './protections.js';
 import { currentFlags, serverFlags } from './server-flags.js';
 import { tlsOptions } from './tls-config.js';
 
@@ -27,6 +28,7 @@ export interface ServerConfig {
  */
 export function serverConfig(parsed: Parsed): ServerConfig {
   const get = <T>(name: string): T => byEitherName(parsed, name) as T;
+  mustHaveProtections(parsed);
   mustHaveOneBootstrap(parsed);
   refuseUnsupportedFlags(parsed);
   mustUseOneName(parsed);

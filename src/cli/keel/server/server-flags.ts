@@ -43,6 +43,7 @@ export const SHORT_USAGE = `Usage:
 
   keel server --config-file
     Path to the server configuration file. Note that if a configuration file is provided, other command line flags and environment variables will be ignored.
+    If one of them asks for a protection that the file lacks, the member does not start.
 
   etcd gateway, etcd grpc-proxy
     These proxies of etcd work in front of Keel.
