@@ -59,7 +59,7 @@ export const MANUAL_BUGS: readonly GateBug[] = [
   {
     name: 'file-drops-peer-allowed-cn',
     effect: 'a peer with any common name gets in although the configuration file lists the allowed names',
-    file: 'src/cli/keel/server/config-file.ts',
+    file: 'src/cli/keel/server/config-keys.ts',
     from: "(key.startsWith('allowed-') ? `peer-cert-",
     to: "(key.startsWith('allowed-host') ? `peer-cert-",
     test: 'test/cli/keel/config-file.test.ts',
