@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { KEEL_VERSION } from '../../../src/base/release/versions.js';
 import { askEtcd } from '../../../src/store/peer/etcd/ask-etcd.js';
 import { Decoding } from '../../../src/store/peer/etcd/byte-queue.js';
 import { HttpReader, httpMessage } from '../../../src/store/peer/etcd/http.js';
@@ -7,7 +8,7 @@ import { streamDecoder } from '../../../src/store/peer/etcd/streams.js';
 import { packr, unpack } from '../../../src/store/peer/frames/envelope.js';
 import { FrameType, frameHeader } from '../../../src/store/peer/frames/frame.js';
 import { addressOf } from '../../../src/store/peer/identity/address.js';
-import { decodeHello, encodeHello, encodeWelcome } from '../../../src/store/peer/identity/handshake.js';
+import { decodeHello, decodeWelcome, encodeHello, encodeWelcome } from '../../../src/store/peer/identity/handshake.js';
 import { frame as h2Frame, PREFACE } from '../../base/h2/support/wire.js';
 import { PEER, PeerRig, US } from '../../faults/fuzz/store/peer-rig.js';
 
@@ -45,6 +46,15 @@ describe('a non-member at the peer port', () => {
     rig.hub.setPeers([{ id: PEER.memberId, urls: [] }], []);
     expect(rig.hub.metrics()[0]?.receivedBytes).toBe(0);
   });
+});
+
+test('a hello and a welcome tell the version of Keel, and are accepted without it', () => {
+  const [hello, welcome] = [encodeHello(PEER, US.memberId, 'link'), encodeWelcome(PEER)];
+  expect([decodeHello(hello)?.keelVersion, decodeWelcome(welcome)?.keelVersion]).toEqual([KEEL_VERSION, KEEL_VERSION]);
+  const untold = (payload: Buffer) =>
+    Buffer.from(packr.pack((unpack(payload) as unknown[]).filter((field) => field !== KEEL_VERSION)));
+  expect(decodeHello(untold(hello))).toEqual({ ...decodeHello(hello), keelVersion: '' });
+  expect(decodeWelcome(untold(welcome))).toEqual({ ...decodeWelcome(welcome), keelVersion: '' });
 });
 
 describe('MessagePack of a peer', () => {

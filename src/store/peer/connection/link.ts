@@ -241,7 +241,10 @@ export class Link implements PeerLink {
     this.keepsTerms = welcome.keepsTerms;
     this.#activeSince = this.#env.clock.now();
     this.metrics.loggedError = null;
-    this.#log.info(CONNECTED, { 'remote-peer-id': this.id.toString(16) });
+    this.#log.info(CONNECTED, {
+      'remote-peer-id': this.id.toString(16),
+      'remote-keel-version': welcome.keelVersion || 'unknown',
+    });
     this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
     this.#ping();
     this.#events.onUp(this.id);

@@ -1,4 +1,4 @@
-import { compareVersions } from '../../../base/release/versions.js';
+import { compareVersions, KEEL_VERSION, parseVersion } from '../../../base/release/versions.js';
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
 import { packr, unpack } from '../frames/envelope.js';
 import type { Stamp } from './lineage.js';
@@ -13,7 +13,7 @@ export interface Dialer {
   /** Its member ID; 0n if it has none. */
   readonly from: bigint;
   readonly peerUrls: readonly string[];
-  /** As in `PeerIdentity`. It is empty for an etcd, and for a Keel before 0.7.0. */
+  /** As in `PeerIdentity`. It is empty for an etcd. */
   readonly incarnation: string;
 }
 
@@ -25,10 +25,12 @@ export interface Hello extends Dialer {
   readonly version: string;
   readonly minClusterVersion: string;
   readonly purpose: Purpose;
-  /** The stamps of the dialer's lineage. A Keel before 0.5.0 sends none. */
+  /** The stamps of the dialer's lineage. */
   readonly stamps: readonly Stamp[];
   /** Whether the dialer accepts the frame DialBack. */
   readonly dialsBack: boolean;
+  /** The dialer's release of Keel, whereas `version` is that of etcd's API. It is empty for 0.12.0, which does not tell it. */
+  readonly keelVersion: string;
 }
 
 /**
@@ -40,10 +42,12 @@ export type Purpose = 'link' | 'snapshot' | 'ask' | 'reverse';
 export interface Welcome {
   readonly memberId: bigint;
   readonly version: string;
-  /** Whether the member knows the frame ForwardInTerm. Keel does since 0.3. */
+  /** Whether the member knows the frame ForwardInTerm. */
   readonly keepsTerms: boolean;
   /** As in `Dialer`. */
   readonly incarnation: string;
+  /** As in `Hello`. */
+  readonly keelVersion: string;
 }
 
 export interface Refuse {
@@ -75,6 +79,7 @@ export function encodeHello(identity: PeerIdentity, to: bigint, purpose: Purpose
     identity.lineage?.stamps ?? [],
     dialsBack,
     identity.incarnation ?? '',
+    KEEL_VERSION,
     // An etcd reads up to this newline, and then responds at once that the request is not valid HTTP.
     '\n',
   ];
@@ -103,10 +108,16 @@ export function decodeHello(payload: Buffer): Hello | null {
     stamps: Array.isArray(stamps) ? stamps.filter(isStamp) : [],
     dialsBack: dialsBack === true,
     incarnation: incarnationOf(incarnation),
+    keelVersion: keelVersionOf(fields[11]),
   };
 }
 
-/** Returns '' for a field that is no incarnation. The hello of 0.6.0 has its newline in that place. */
+/** Returns '' for a field that is no version. The hello of 0.12.0 has its newline in that place. */
+function keelVersionOf(field: unknown): string {
+  return typeof field === 'string' && parseVersion(field) !== null ? field : '';
+}
+
+/** Returns '' for a field that is no incarnation. */
 export function incarnationOf(field: unknown): string {
   return typeof field === 'string' && /^[0-9a-f]{1,32}$/.test(field) ? field : '';
 }
@@ -165,14 +176,22 @@ export function checkVersions(
 }
 
 export function encodeWelcome(identity: PeerIdentity): Buffer {
-  return Buffer.from(packr.pack([hex(identity.memberId), identity.version, true, identity.incarnation ?? '']));
+  return Buffer.from(
+    packr.pack([hex(identity.memberId), identity.version, true, identity.incarnation ?? '', KEEL_VERSION]),
+  );
 }
 
 export function decodeWelcome(payload: Buffer): Welcome | null {
   const fields = unpackArray(payload, 2);
   const id = typeof fields?.[0] === 'string' ? parseHex(fields[0]) : undefined;
   if (id === undefined || typeof fields?.[1] !== 'string') return null;
-  return { memberId: id, version: fields[1], keepsTerms: fields[2] === true, incarnation: incarnationOf(fields[3]) };
+  return {
+    memberId: id,
+    version: fields[1],
+    keepsTerms: fields[2] === true,
+    incarnation: incarnationOf(fields[3]),
+    keelVersion: keelVersionOf(fields[4]),
+  };
 }
 
 export function encodeRefuse(refuse: Refuse): Buffer {
