@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { Names } from '../base/dns/name-lookup.js';
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { isStartedAs, showAs } from '../tools/terminal/as-etcd.js';
@@ -8,7 +9,7 @@ import { rememberWorkingDirectory } from '../tools/terminal/working-directory.js
 rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
-useOwnResolver();
+useOwnResolver(Names);
 obeyStopSignalsAsPid1();
 showAs('keel');
 const isEtcd = isStartedAs('etcd');

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { Names } from '../base/dns/name-lookup.js';
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { showAs } from '../tools/terminal/as-etcd.js';
@@ -13,7 +14,7 @@ import { ROOT } from './keelctl/tree.js';
 rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
-useOwnResolver();
+useOwnResolver(Names);
 obeyStopSignalsAsPid1();
 // grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.
 process.noDeprecation = true;

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { Names } from '../base/dns/name-lookup.js';
 import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
 import { showAs } from '../tools/terminal/as-etcd.js';
@@ -11,7 +12,7 @@ import { UTILITY } from './keelutl/tree.js';
 rememberWorkingDirectory();
 ignoreUserSignals();
 obeyNohup();
-useOwnResolver();
+useOwnResolver(Names);
 obeyStopSignalsAsPid1();
 showAs('keelutl');
 process.exit(await runUtility(UTILITY, process.argv.slice(2), processIo()));

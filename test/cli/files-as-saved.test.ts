@@ -27,8 +27,6 @@ const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
   'with blanks at the ends of lines': (text) => Buffer.from(text.replaceAll('\n', ' \t\n')),
   'as UTF-16': (text) => utf16(`\ufeff${text}`),
   'as UTF-16, big-endian': (text) => utf16(`\ufeff${text}`, true),
-  'as UTF-16 without a mark': (text) => utf16(text),
-  'as UTF-16, big-endian, without a mark': (text) => utf16(text, true),
 };
 
 const { cert, key } = makeCertificate({ commonName: 'localhost' });
@@ -68,6 +66,16 @@ test('a carriage return ends a line of a text file, also after a comment', () =>
   writeFileSync(path, '# a member\rname: a\r');
   expect(readText(path)).toBe('# a member\nname: a\n');
 });
+
+test.each([false, true])(
+  'UTF-16 without a byte-order mark is refused with that cause (big-endian: %s)',
+  (bigEndian) => {
+    writeFileSync(path, utf16('name: a\n', bigEndian));
+    expect(() => readText(path)).toThrow(
+      `${path}, line 1: the text has a zero byte, as UTF-16 without a byte-order mark has`,
+    );
+  },
+);
 
 test('a no-break space in a text file is refused with its line number', () => {
   writeFileSync(path, '# Attention\u00a0: un\u00a0test\na: 1\nname:\u00a0x\n');

@@ -1,19 +1,12 @@
-import type { LookupAddress } from 'node:dns';
-import dns from 'node:dns';
 import { setMaxListeners } from 'node:events';
-import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
 import { addressBytes, canonicalHost } from '../util/net/addresses.js';
+import { hasFreeLookupThread, lookUpInSystem, lookupError, NO_SUCH_HOST, NodeNames } from './node-names.js';
 import { usesOwnResolver } from './own-resolver.js';
 import { queryDns } from './query.js';
 import type { ResolverSettings } from './resolver-settings.js';
 import { plainName, systemResolverSettings } from './resolver-settings.js';
 
-/** Look-ups that libuv runs at once, in half of its four threads. Further ones would wait behind them. */
-const SYSTEM_LOOKUPS_MAX = 2;
-let systemLookups = 0;
-
-const NO_SUCH_HOST = 'no such host';
 const TIMED_OUT = 'i/o timeout';
 
 /**
@@ -23,41 +16,22 @@ const TIMED_OUT = 'i/o timeout';
  * a thread of libuv's pool for each silent name, cannot be cancelled, and delays the end of the process. So they ask it only
  * for what the C library alone knows. Nothing is cached.
  */
-export class Names {
+export class Names extends NodeNames {
   readonly #settings: () => ResolverSettings;
   readonly #asksNode: boolean;
-  /** Look-ups in progress, which all callers of a name share. */
-  readonly #pending = new Map<string, Promise<string[]>>();
   readonly #closing = new AbortController();
 
   /** @param settings for our own resolver, in place of the machine's */
   constructor(settings?: () => ResolverSettings) {
+    super();
     this.#settings = settings ?? systemResolverSettings;
     this.#asksNode = settings === undefined && !usesOwnResolver();
     setMaxListeners(0, this.#closing.signal);
   }
 
-  /** @returns at least one address, IPv4 first. @throws Error with Go's text: `lookup a.example: no such host` */
-  lookup(host: string): Promise<string[]> {
-    if (isIP(host) !== 0) return Promise.resolve([host]);
-    return this.#shared(host.toLowerCase(), () => this.#find(host));
-  }
-
-  /** `lookup` for the option of `net.connect`. */
-  readonly forSockets: LookupFunction = (host, { all }, cb) => {
-    this.lookup(host).then(
-      (found) => {
-        const addresses = found.map((address) => ({ address, family: isIP(address) }));
-        if (all) cb(null, addresses);
-        else cb(null, addresses[0]!.address, addresses[0]!.family);
-      },
-      (err: Error) => cb(err, ''),
-    );
-  };
-
   /** @returns the names of an address, in lower case; none if that fails */
   reverse(address: string): Promise<string[]> {
-    return this.#shared(address, async () => {
+    return this.shared(address, async () => {
       const settings = this.#settings();
       const wanted = canonicalHost(address);
       const listed = [...settings.hosts].filter(([, addresses]) => addresses.includes(wanted));
@@ -88,23 +62,12 @@ export class Names {
   }
 
   /** Ends the questions in progress, which would keep the process alive, and refuses later ones. */
-  close(): void {
+  override close(): void {
     this.#closing.abort();
   }
 
-  #shared(key: string, start: () => Promise<string[]>): Promise<string[]> {
-    const pending = this.#pending.get(key) ?? start().finally(() => this.#pending.delete(key));
-    this.#pending.set(key, pending);
-    return pending;
-  }
-
-  async #find(host: string): Promise<string[]> {
-    if (this.#asksNode) {
-      return lookUpInSystem(host).catch((err: NodeJS.ErrnoException) => {
-        if (err.code === 'ENOTFOUND') throw lookupError(host, NO_SUCH_HOST);
-        throw err.code === 'EAI_AGAIN' ? lookupError(host, 'server misbehaving') : err;
-      });
-    }
+  protected override async find(host: string): Promise<string[]> {
+    if (this.#asksNode) return super.find(host);
     const settings = this.#settings();
     const { signal } = this.#closing;
     const name = plainName(host);
@@ -124,7 +87,7 @@ export class Names {
       }
       return [];
     };
-    const mayAskSystem = (): boolean => systemLookups < SYSTEM_LOOKUPS_MAX && reason !== TIMED_OUT && !signal.aborted;
+    const mayAskSystem = (): boolean => hasFreeLookupThread() && reason !== TIMED_OUT && !signal.aborted;
 
     let found: readonly string[] = [];
     if (settings.prefersSystem) {
@@ -144,11 +107,6 @@ export class Names {
   }
 }
 
-function lookupError(host: string, reason: string): Error {
-  const code = reason === NO_SUCH_HOST ? 'ENOTFOUND' : 'EAI_AGAIN';
-  return Object.assign(new Error(`lookup ${host}: ${reason}`), { code });
-}
-
 function reverseName(address: string): string {
   if (isIP(address) === 4) return `${address.split('.').reverse().join('.')}.in-addr.arpa`;
   return `${[...addressBytes(address).toString('hex')].reverse().join('.')}.ip6.arpa`;
@@ -162,21 +120,4 @@ function candidates(host: string, { search, ndots }: ResolverSettings): string[]
     name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label));
   // Names of Tor must not reach DNS (RFC 7686).
   return names.filter((name) => isValid(name) && !/\.onion$/i.test(name));
-}
-
-/** `dns.promises.lookup` as this module found it. A program may replace that function and leave `dns.lookup` alone. */
-const promisedLookup = dns.promises.lookup;
-
-async function lookUpInSystem(host: string): Promise<string[]> {
-  systemLookups++;
-  try {
-    const found = await (dns.promises.lookup !== promisedLookup
-      ? dns.promises.lookup(host, { all: true })
-      : new Promise<LookupAddress[]>((resolve, reject) =>
-          dns.lookup(host, { all: true }, (err, all) => (err ? reject(err) : resolve(all))),
-        ));
-    return found.map(({ address }) => address).sort((a, b) => isIP(a) - isIP(b));
-  } finally {
-    systemLookups--;
-  }
 }

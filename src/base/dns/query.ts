@@ -1,8 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { connect, isIP } from 'node:net';
-import type { RecordType } from './message.js';
-import { decodeResponse, encodeQuery, withEdns } from './message.js';
+import type { Query } from './message.js';
 import type { ResolverSettings } from './resolver-settings.js';
 
 /** Queries so far, for `options rotate`. */
@@ -16,11 +15,12 @@ let rotation = 0;
  */
 export async function queryDns(
   name: string,
-  type: RecordType,
+  type: Query['type'],
   { servers, attempts, timeoutMs, usesTcp, rotates }: ResolverSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const query = encodeQuery(randomInt(0x10000), name, type);
+  const { decodeResponse, encodeQuery } = await import('./message.js');
+  const query = { id: randomInt(0x10000), name, type };
   const first = rotates ? rotation++ : 0;
   const closers: (() => void)[] = [];
   let timer: NodeJS.Timeout | undefined;
@@ -59,9 +59,7 @@ export async function queryDns(
             failed();
           }
         };
-        closers.push(
-          send(addressOf(server), offersEdns ? withEdns(query) : query, guarded, () => isReplaced || failed()),
-        );
+        closers.push(send(addressOf(server), encodeQuery(query, offersEdns), guarded, () => isReplaced || failed()));
       };
       exchange(usesTcp ? overTcp : overUdp, true);
     };

@@ -8,7 +8,7 @@ import type {
   experimental,
   Client as GrpcClient,
 } from '@grpc/grpc-js';
-import type { Names } from '../../base/dns/name-lookup.js';
+import type { NodeNames } from '../../base/dns/node-names.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../../base/util/time/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
@@ -38,7 +38,7 @@ export interface ChannelOptions {
   readonly tls: (() => Promise<TlsSettings>) | null;
   /** Which of a name's addresses is tried first, counted round and round. A new channel then reaches another member. */
   readonly firstAddress: number;
-  readonly names: Names;
+  readonly names: NodeNames;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
   readonly receiveBytesMax?: number | undefined;

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type { Metadata as GrpcMetadata } from '@grpc/grpc-js';
-import { Names } from '../../base/dns/name-lookup.js';
+import { clientNames } from '../../base/dns/own-resolver.js';
 import { RingBuffer } from '../../base/util/collections/ring-buffer.js';
 import { clearImmediate, performance, setImmediate } from '../../base/util/time/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
@@ -66,7 +66,7 @@ export class GrpcDialer implements Dialer {
       const tls = isSecure ? this.#tls : null;
       const firstAddress = this.#dials.get(endpoint) ?? 0;
       this.#dials.set(endpoint, firstAddress + 1);
-      const options = { ...this.#options, target, tls, firstAddress, names: new Names() };
+      const options = { ...this.#options, target, tls, firstAddress, names: clientNames() };
       return new GrpcConnection(loadGrpc(), withoutUser(endpoint), options);
     } catch (err) {
       return new FailedConnection(makeStatus(GrpcCode.UNAVAILABLE, (err as Error).message, { sent: false }));

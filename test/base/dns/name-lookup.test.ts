@@ -125,7 +125,7 @@ test('an IPv4 client of a listener on both families is logged with its IPv4 addr
 });
 
 test('a DNS response is read through aliases and pointers, and refused if it is for another query or malformed', () => {
-  const query = encodeQuery(7, 'm.test', 'A');
+  const query = { id: 7, name: 'm.test', type: 'A' } as const;
   const answer = (name: string, id = 7, flags = 0): Buffer => {
     const answers = [{ name, type: 'CNAME', data: 'host.test' } as const];
     const aliased = encode({ type: 'response', id, flags, questions: [{ name, type: 'A' }], answers });
@@ -137,8 +137,9 @@ test('a DNS response is read through aliases and pointers, and refused if it is 
   expect(decodeResponse(answer('m.test', 8), query)).toBe('foreign');
   expect(decodeResponse(answer('m.test', 7, 0x200), query)).toBe('truncated');
   expect(() => decodeResponse(answer('m.test', 7, 2), query)).toThrow('DNS error 2');
-  expect(() => decodeResponse(answer('m.test').subarray(0, -1), query)).toThrow('malformed address');
+  expect(() => decodeResponse(answer('m.test').subarray(0, -1), query)).toThrow('cut off');
   const circle = answer('m.test');
-  circle.writeUInt16BE(0xc000 + query.length, query.length);
-  expect(() => decodeResponse(circle, query)).toThrow('malformed name');
+  const firstRecord = encodeQuery(query, false).length;
+  circle.writeUInt16BE(0xc000 + firstRecord, firstRecord);
+  expect(() => decodeResponse(circle, query)).toThrow('bad pointer');
 });

@@ -237,7 +237,7 @@ test("the trick own-dns does without dns.lookup in Keel's programs, but not in a
      import { useOwnResolver } from ${built('dist/base/dns/own-resolver.js')};
      dns.lookup = (host, options, cb) => cb(null, [{ address: '127.0.0.9', family: 4 }]);
      const asksNode = async () => (await new Names().lookup('localhost')).includes('127.0.0.9');
-     useOwnResolver();
+     useOwnResolver(Names);
      const outside = await asksNode();
      process.env.KEEL_POD_IP = '127.244.0.5';
      console.log(outside, await asksNode());`;

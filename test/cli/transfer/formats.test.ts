@@ -36,8 +36,9 @@ const WRITERS: ((pairs: Pairs) => string)[] = [
 ];
 const ENCODERS: ((text: string) => Buffer)[] = [
   (text) => Buffer.from(text),
-  (text) => Buffer.from(text, 'utf16le'),
-  (text) => Buffer.from(text, 'utf16le').swap16(),
+  (text) => Buffer.from(`\ufeff${text}`),
+  (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
+  (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 ];
 
 test('each format gives the same keys in any encoding, with any line ends, and in chunks of any size', async () => {
@@ -49,12 +50,11 @@ test('each format gives the same keys in any encoding, with any line ends, and i
     pairs: fc.uniqueArray(fc.record({ key: text, value: text }), { minLength: 1, selector: ({ key }) => key }),
     write: fc.constantFrom(...WRITERS),
     encode: fc.constantFrom(...ENCODERS),
-    mark: fc.constantFrom('', '\ufeff'),
     lineEnd: fc.constantFrom('\n', '\r\n', '\r'),
     chunkBytes: fc.integer({ min: 1, max: 50 }),
   });
-  const property = fc.asyncProperty(files, async ({ pairs, write, encode, mark, lineEnd, chunkBytes }) => {
-    const file = encode(mark + write(pairs).replaceAll('\n', lineEnd));
+  const property = fc.asyncProperty(files, async ({ pairs, write, encode, lineEnd, chunkBytes }) => {
+    const file = encode(write(pairs).replaceAll('\n', lineEnd));
     expect(await read(file, { chunkBytes })).toEqual(pairs.map(({ key, value }) => `${key}=${value}`));
   });
   await fc.assert(property, { numRuns: 300 });
@@ -180,8 +180,11 @@ test('a format that an error advises reads the file', async () => {
 
 test('text in a code page of Windows and broken UTF-16 are refused', async () => {
   await expect(read(Buffer.from('a: 1\nb: Zürich', 'latin1'))).rejects.toThrow('line 2: the text is not UTF-8');
-  await expect(read(Buffer.from('a: \ud800', 'utf16le'))).rejects.toThrow('lone surrogate');
-  await expect(read(Buffer.from('a: 12', 'utf16le').subarray(0, -1))).rejects.toThrow('cut off');
+  await expect(read(Buffer.from('\ufeffa: 1\nb: \ud800x', 'utf16le'))).rejects.toThrow(
+    'line 2: the text is not UTF-16',
+  );
+  await expect(read(Buffer.from('\ufeffa: 12', 'utf16le').subarray(0, -1))).rejects.toThrow('cut off');
+  await expect(read(Buffer.from('a: 12', 'utf16le'))).rejects.toThrow('UTF-16 without a byte-order mark');
 });
 
 test('a file beyond the limit of its format is refused', extended, async () => {

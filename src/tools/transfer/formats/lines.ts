@@ -1,17 +1,20 @@
-import { isUtf8 } from 'node:buffer';
-import { utf16Of } from '../../../base/util/files/text-file.js';
+import { TextDecoder } from 'node:util';
+import { markedEncoding, ZERO_BYTE } from '../../../base/util/files/text-file.js';
 import { InputError } from './entry.js';
 
 /** The limit of a line, and of a JSON document, which is often one line. */
 export const JSON_MIB_MAX = 64;
 
-/** Splits UTF-8 or UTF-16 into lines as it arrives. It drops the byte-order mark, and takes LF, CRLF and CR as line ends. */
+const LF = 10;
+const CR = 13;
+
+/** Splits a text into lines as it arrives. It is UTF-8 unless its byte-order mark says otherwise. LF, CRLF and CR end a line. */
 export class LineSplitter {
   readonly #onLine: (text: string, line: number) => void;
-  /** Null stands for UTF-8. It is undefined until two bytes have arrived. */
-  #utf16: ReturnType<typeof utf16Of> | undefined;
-  #oddByte: Buffer = Buffer.alloc(0);
-  /** The line so far. UTF-8 is kept as Latin-1 until the line is whole, since a chunk may end within a character. */
+  #decoder: TextDecoder | undefined;
+  /** The first bytes, until there are enough to tell the mark of UTF-16. */
+  #start: Buffer = Buffer.alloc(0);
+  /** The line so far. */
   #partial = '';
   #endedWithCr = false;
   #line = 1;
@@ -21,24 +24,41 @@ export class LineSplitter {
   }
 
   push(chunk: Buffer): void {
-    const all = Buffer.concat([this.#oddByte, chunk]);
-    const bytes = all.subarray(0, all.length - (all.length % 2));
-    this.#oddByte = all.subarray(bytes.length);
-    if (bytes.length === 0) return;
-    if (this.#utf16 === undefined) this.#utf16 = utf16Of(bytes[0], bytes[1]);
-    if (this.#utf16 === 'utf-16be') bytes.swap16();
-    this.#split(bytes.toString(this.#utf16 ? 'utf16le' : 'latin1'));
+    let bytes = chunk;
+    if (this.#decoder === undefined) {
+      bytes = this.#start = Buffer.concat([this.#start, chunk]);
+      if (bytes.length < 2) return;
+    }
+    // The decoder gets one line at a time, because its error does not say where the invalid bytes are.
+    const lineEndBytes = markedEncoding(this.#start) === 'utf-16le' ? 2 : 1;
+    for (let from = 0, to = 0; from < bytes.length; from = to) {
+      while (to < bytes.length && bytes[to] !== LF && bytes[to] !== CR) to++;
+      to += lineEndBytes;
+      this.#split(this.#decode(bytes.subarray(from, to), { stream: true }));
+    }
   }
 
   /** Delivers the text after the last line end, even if it is empty. */
   end(): void {
-    if (this.#utf16 && this.#oddByte.length > 0)
-      throw new InputError(this.#line, 'the file is cut off within a character of UTF-16');
-    this.#split(this.#oddByte.toString('latin1'));
+    this.#split(this.#decode(this.#decoder === undefined ? this.#start : undefined, { stream: false }));
     this.#endLine();
   }
 
+  #decode(bytes: Buffer | undefined, options: { stream: boolean }): string {
+    this.#decoder ??= new TextDecoder(markedEncoding(this.#start) ?? 'utf-8', { fatal: true });
+    try {
+      return this.#decoder.decode(bytes, options);
+    } catch {
+      const encoding = this.#decoder.encoding.toUpperCase();
+      throw new InputError(
+        this.#line,
+        `the text is not ${encoding}, or is cut off within a character; save the file as UTF-8`,
+      );
+    }
+  }
+
   #split(text: string): void {
+    if (text === '') return;
     const rest = this.#endedWithCr && text.startsWith('\n') ? text.slice(1) : text;
     this.#endedWithCr = text.endsWith('\r');
     for (const [i, part] of rest.split(rest.includes('\r') ? /\r\n?|\n/ : '\n').entries()) {
@@ -53,21 +73,9 @@ export class LineSplitter {
   }
 
   #endLine(): void {
-    let text = this.#partial;
+    const text = this.#partial;
     this.#partial = '';
-    if (!this.#utf16 && !isAscii(text)) {
-      const bytes = Buffer.from(text, 'latin1');
-      if (!isUtf8(bytes))
-        throw new InputError(
-          this.#line,
-          'the text is not UTF-8, or is cut off within a character; save the file as UTF-8',
-        );
-      text = bytes.toString();
-    }
+    if (text.includes('\0')) throw new InputError(this.#line, ZERO_BYTE);
     this.#onLine(this.#line === 1 ? text.replace(/^\ufeff+/, '') : text, this.#line++);
   }
-}
-
-function isAscii(text: string): boolean {
-  return Buffer.byteLength(text) === text.length;
 }

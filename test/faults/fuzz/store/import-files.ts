@@ -15,7 +15,7 @@ const EXAMPLES = [
 /** The files of `keelctl import`. */
 export const importFiles: FuzzTarget = {
   name: 'import-files',
-  inputs: anyOf(EXAMPLES.flatMap((text) => [Buffer.from(text), Buffer.from(text, 'utf16le')])),
+  inputs: anyOf(EXAMPLES.flatMap((text) => [Buffer.from(text), Buffer.from(`\ufeff${text}`, 'utf16le')])),
   words: [...'{ } [ ] " \\u , : ? - & * ! !!set !!omap # // --- \r \n \ufeff'.split(' '), ' ', ...PROTOTYPE_NAMES],
   // The reader loads the YAML parser on demand, which must not count as the cost of an input.
   open: async () => void (await import('../../../../src/tools/transfer/formats/yaml.js')),

@@ -61,10 +61,11 @@ function identifies(text: string): boolean {
 }
 
 function dns(type: 'A' | 'AAAA' | 'PTR', data: readonly number[]): Parser {
-  const query = encodeQuery(1, 'a.invalid', type);
-  const record = part([0xc0, 12], query.subarray(-4), '\0\0\0\0', Buffer.of(0, data.length, ...data));
+  const query = { id: 1, name: 'a.invalid', type };
+  const question = encodeQuery(query, false).subarray(12);
+  const record = part([0xc0, 12], question.subarray(-4), '\0\0\0\0', Buffer.of(0, data.length, ...data));
   return {
-    examples: [part([0, 1, 0x81, 0x80, 0, 1, 0, 2, 0, 0, 0, 0], query.subarray(12), record, record)],
+    examples: [part([0, 1, 0x81, 0x80, 0, 1, 0, 2, 0, 0, 0, 0], question, record, record)],
     // Any Error is declared: the resolver asks the next server. An answer has a length of 16 bits.
     parse: (_, bytes) => accepts(Error, () => decodeResponse(bytes.subarray(0, 0xffff), query)),
   };
