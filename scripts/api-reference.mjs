@@ -38,7 +38,6 @@ function exportsOf(path) {
   const found = new Map();
   const module = moduleAt(path);
   for (const statement of module.body) {
-    if (statement.source && commentBefore(module, statement).includes('@internal')) continue;
     if (statement.type === 'ExportAllDeclaration') {
       for (const entry of exportsOf(sourceOf(path, statement))) found.set(...entry);
     } else if (statement.type === 'ExportNamedDeclaration') {

@@ -3,7 +3,7 @@
  * The licences of the packages in them go into licenses.txt.
  */
 
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -53,7 +53,8 @@ async function pack(input, file) {
 
 function licenceOf(folder) {
   const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  return `== ${name} ${version}\n\n${readFileSync(join(folder, 'LICENSE'), 'utf8')}`;
+  const file = readdirSync(folder).find((one) => /^LICENSE(\.md)?$/.test(one));
+  return `== ${name} ${version}\n\n${readFileSync(join(folder, file), 'utf8')}`;
 }
 
 if (resolve(process.argv[1] ?? '') === fileURLToPath(import.meta.url)) await bundlePage(process.argv[2]);

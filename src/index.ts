@@ -16,20 +16,4 @@ export { ListenError } from './store/embed/listen-url.js';
 export type { TlsOptions } from './store/embed/listeners.js';
 export { type RunningMember, startMember } from './store/embed/start-member.js';
 export { type MemberConfig, memberDefaults, type StartOptions } from './store/embed/start-options.js';
-/** @internal Keel's own programs use these. They stay exported because earlier releases exported them. */
-export {
-  asListed,
-  beginRestore,
-  ConfigError,
-  ETCD_VERSION,
-  type InitialMember,
-  KEEL_VERSION,
-  type MemberTuning,
-  mustBeEmpty,
-  openClientSnapshot,
-  type Restored,
-  type RestoreOptions,
-  restoreMember,
-  type SnapshotFile,
-  validate as validateConfig,
-} from './store/server/index.js';
+export { ConfigError } from './store/server/index.js';

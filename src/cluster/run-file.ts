@@ -17,13 +17,13 @@ export interface RunFile {
   readonly port: number;
   /** Required in each command, so that only users who can read the file may send one. */
   readonly token: string;
-  /** The configuration file. Releases before 0.9.0 wrote neither this field nor the next. */
-  readonly file?: string;
-  readonly isDetached?: boolean;
-  /** Whether it runs in a terminal, and so writes the log as a detached cluster does. Written since 0.11.0. */
-  readonly hasLog?: boolean;
-  /** The device and inode of the data directory, which a rename keeps and a copy does not. Written since 0.10.0. */
-  readonly directoryId?: string;
+  /** The configuration file. */
+  readonly file: string;
+  readonly isDetached: boolean;
+  /** Whether it runs in a terminal, and so writes the log as a detached cluster does. */
+  readonly hasLog: boolean;
+  /** The device and inode of the data directory, which a rename keeps and a copy does not. */
+  readonly directoryId: string;
 }
 
 export function runFilePath(dataDir: string): string {
@@ -78,7 +78,7 @@ export class OwnRunFile {
   readonly #projectId: string;
 
   /** @throws Error if a cluster is running in the directory */
-  static async create(dataDir: string, run: RunFile): Promise<OwnRunFile> {
+  static async create(dataDir: string, run: Omit<RunFile, 'directoryId'>): Promise<OwnRunFile> {
     makeFolderDurably(dataDir);
     const path = runFilePath(dataDir);
     for (;;) {
@@ -97,7 +97,7 @@ export class OwnRunFile {
   private constructor(path: string, run: RunFile) {
     this.#path = path;
     this.#token = run.token;
-    this.#configFile = run.file ?? '';
+    this.#configFile = run.file;
     this.#projectId = idAt(dirname(this.#configFile));
     this.#fd = openSync(path, 'wx', 0o600);
     try {
@@ -150,7 +150,8 @@ export async function readRunFile(dataDir: string): Promise<RunFile | null> {
   const path = runFilePath(dataDir);
   try {
     const run = JSON.parse(await readWhenWritten(path)) as RunFile;
-    return !isCopy(run, dataDir) && (await isListening('127.0.0.1', run.port)) ? run : null;
+    const isCopy = run.directoryId !== idAt(dataDir);
+    return !isCopy && (await isListening('127.0.0.1', run.port)) ? run : null;
   } catch (err) {
     const { code, message } = err as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;
@@ -176,14 +177,6 @@ function textAt(path: string): string | null {
   } catch {
     return null;
   }
-}
-
-function isCopy(run: RunFile, dataDir: string): boolean {
-  if (run.directoryId !== undefined) return run.directoryId !== idAt(dataDir);
-  if (run.file === undefined) return false;
-  // A run file of 0.9.0 has no inode. It is a copy if the cluster was started in another directory, which still has its run file.
-  const original = dataDirOf(run.file).dataDir;
-  return idAt(original) !== idAt(dataDir) && (textAt(runFilePath(original))?.includes(run.token) ?? false);
 }
 
 const idOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { ClassicLevel } from 'classic-level';
 import { crc32c } from '../util/bytes/crc32c.js';
+import { varints } from '../util/bytes/varint.js';
 import type { Logger } from '../util/interfaces/log.js';
 import { usesTrick } from '../util/runtime/tricks.js';
 import { masked } from './manifest.js';
@@ -156,11 +157,6 @@ function manifest(tableBytes: number, count: number): Buffer {
   const record = Buffer.concat([Buffer.from([1]), ...edit]);
   const length = record.length - 1;
   return Buffer.concat([u32(masked(crc32c(record))), Buffer.from([length & 0xff, length >>> 8]), record]);
-}
-
-/** @param numbers below 2^14 */
-function varints(...numbers: number[]): Buffer {
-  return Buffer.from(numbers.flatMap((n) => (n < 0x80 ? [n] : [(n & 0x7f) | 0x80, n >>> 7])));
 }
 
 function u32(n: number): Buffer {

@@ -2,6 +2,7 @@ import { findSrvUrls } from '../../base/dns/srv.js';
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
 import { GRPC_CODE_NAMES } from '../../base/go/grpc-codes.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { KeelClientOptions, TlsOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
 import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
@@ -166,7 +167,7 @@ function tlsOptions(flags: Flags, prefix: string): TlsOptions | null {
 
 /** Formats an error as etcdctl does: etcd's texts as they are, all others as a gRPC status. */
 export function errorText(err: unknown): string {
-  if (!(err instanceof KeelError)) return err instanceof Error ? err.message : String(err);
+  if (!(err instanceof KeelError)) return messageOf(err);
   if (/^(etcdserver|mvcc|auth|election|mutex): /.test(err.message)) return err.message;
   // logLastFailure has logged the cause.
   if (err.code === 'ERR_DEADLINE_EXCEEDED') return 'context deadline exceeded';

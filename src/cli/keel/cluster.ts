@@ -55,12 +55,6 @@ async function send(command: ControlRequest['command'], line: CommandLine): Prom
     return 'stopped the cluster';
   }
   const json = flags.has('json');
-  // Before 0.9.0 a cluster took every unknown command for a restart, and `stop NAME` for its own end.
-  if (run.file === undefined && (json || !['status', 'kill', 'restart'].includes(command))) {
-    throw new Error(
-      'an earlier release has started this cluster, and lacks this command; run "keel cluster stop" and "keel cluster up"',
-    );
-  }
   const request = { command, member, peer, json, oneWay: flags.has('one-way'), byMs, disk: flags.has('disk'), user };
   process.once('SIGINT', () => {
     process.stderr.write(

@@ -1,8 +1,10 @@
 /** `keel envtest DIR`: the programs of KUBEBUILDER_ASSETS, which start Keel in place of etcd and kube-apiserver. */
+
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeDurably } from '../../base/util/files/durable-file.js';
+import { shellWord, shellWords } from '../../base/util/text/shell-word.js';
 import { FlagError, wantsHelp } from '../common/flags.js';
 import { boolFlag, flagsHelp, parseFlags, reportError } from '../common/keel-flags.js';
 import { hostCommand, TAKE_OFFER } from './envtest-host.js';
@@ -26,7 +28,6 @@ ${flagsHelp(ENVTEST_FLAGS)}
 const AS_ETCD = '--as-etcd';
 
 /** As a word of a shell. */
-const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
 /** Runs the kubectl that PATH has besides this one. */
 const KUBECTL = `#!/bin/sh
@@ -41,10 +42,10 @@ exit 127
 
 /** envtest reads the help of both programs before every start, so the scripts print it without starting Node. */
 const script = (help: string, rest: string): string =>
-  `#!/bin/sh\n[ "$*" != --help ] || { printf %s ${quoted(help)}; exit; }\n${rest}\n`;
+  `#!/bin/sh\n[ "$*" != --help ] || { printf %s ${shellWord(help)}; exit; }\n${rest}\n`;
 
 function programs(isCluster: boolean): Record<string, string> {
-  const keel = [process.execPath, fileURLToPath(new URL('../keel.js', import.meta.url))].map(quoted).join(' ');
+  const keel = shellWords([process.execPath, fileURLToPath(new URL('../keel.js', import.meta.url))]);
   // A kube-apiserver runs no controllers. The suite's own flags come later, and override these.
   const parts = isCluster ? "'--controllers=*' --nodes=1" : '--controllers=';
   return {
@@ -71,7 +72,7 @@ export async function envtestCommand(args: readonly string[]): Promise<void> {
       writeDurably(join(dir, name), text);
       chmodSync(join(dir, name), 0o755);
     }
-    process.stdout.write(`export KUBEBUILDER_ASSETS=${quoted(dir)}\n`);
+    process.stdout.write(`export KUBEBUILDER_ASSETS=${shellWord(dir)}\n`);
   } catch (err) {
     reportError('envtest', err as Error);
   }

@@ -1,11 +1,12 @@
 import { JsonLogger } from '../../base/env/logs/json-logger.js';
 import { prefetch } from '../../base/env/reread/file-reader.js';
 import { requireNode } from '../../base/release/node-version.js';
+import { ETCD_VERSION, KEEL_VERSION } from '../../base/release/versions.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
 import { redactedArgs } from '../../base/util/text/redact.js';
 import { SUPERVISED } from '../../cluster/member-channel.js';
 import type { RunningMember, StartOptions } from '../../index.js';
-import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
+import { startMember } from '../../index.js';
 import { isDataFailure } from '../../store/embed/start-member.js';
 import { STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
 import { sizeHeapFor } from '../../tools/v8/size-heap.js';

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { requireNode } from '../../base/release/node-version.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { Io } from '../../tools/terminal/io.js';
 import { processIo } from '../../tools/terminal/io.js';
 import { TERMINAL_STOP_SIGNALS } from '../../tools/terminal/stop-signals.js';
@@ -10,7 +11,6 @@ import { Output } from '../../tools/trial/output.js';
 import { printWithFallback } from '../../tools/trial/print.js';
 import type { TrialOptions } from '../../tools/trial/trial.js';
 import { runTrial } from '../../tools/trial/trial.js';
-import { messageOf } from '../../tools/trial/trial-error.js';
 import { Context } from '../common/context.js';
 import type { FlagSpec } from '../common/flags.js';
 import { FlagError, Flags, flag, HelpRequested, withJson } from '../common/flags.js';

@@ -6,13 +6,13 @@ import type { Context } from '../common/context.js';
 /**
  * Makes a call that only Keel has, and that may be repeated, at the first endpoint that knows it. In a mixed cluster, some
  * endpoints are etcd's.
- * @param needs begins the error if no endpoint does
+ * @param command names the command in the error if no endpoint does
  */
 export async function askKeel<Req, Res>(
   context: Context,
   rpc: Rpc<Req, Res>,
   request: Input<Req>,
-  needs: string,
+  command: string,
 ): Promise<Res> {
   const { caller } = context.client;
   const bytes = rpc.request.encode(request);
@@ -29,5 +29,5 @@ export async function askKeel<Req, Res>(
     }
   }
   const others = unreachable.size === 0 ? '' : `; there is no response from ${[...unreachable].join(', ')}`;
-  throw new Fail(Exit.BAD_FEATURE, `${needs}, and this server is etcd or an older Keel${others}`);
+  throw new Fail(Exit.BAD_FEATURE, `${command} needs Keel, and this server is etcd${others}`);
 }

@@ -48,10 +48,7 @@ const LOCK_RETRY_MS = 250;
 const DIVERGED =
   'this member has diverged from the majority, so its keys may be wrong; use the data directory of another member if you can';
 
-/**
- * Runs `work` under the lock of the data directory, and waits for that until --timeout, which is for ever if it is 0. A member of an
- * earlier release locks only its store, so `work` may fail with ERR_LOCKED too, and is then tried again.
- */
+/** Runs `work` under the lock of the data directory, and waits for that until --timeout, which is for ever if it is 0. */
 export async function whileStopped<T>(
   { disk }: RealEnv,
   { flags, io }: Context,

@@ -8,7 +8,7 @@ import type { KeyValue } from '../messages/results.js';
 import { pause } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { QueueKind } from './queue-keys.js';
-import { FIRST, isQueueKey, kindOf, queueKey } from './queue-keys.js';
+import { isQueueKey, kindOf, queueKey } from './queue-keys.js';
 
 /** A shorter wait costs no request and causes no warning. */
 const FIRST_CHECK_MS = 5000;
@@ -66,17 +66,8 @@ async function findCollision(client: BasicClient, queue: Queue, signal: AbortSig
     const waits = `the ${kind} ${inFull(prefix.subarray(0, -1))} waits for the key ${inFull(holder.key)}`;
     if (isQueueKey(prefix, holder)) {
       if (kindOf(holder) === kind) continue;
-      // A job passes foreign keys, but a lock ahead of it does not. The client of 0.6.0 runs its jobs under such a lock.
-      const [oldest] = kind === 'job' ? (await client.get(prefix, { ...FIRST, signal })).kvs : [];
-      if (oldest !== undefined && !isQueueKey(prefix, oldest)) {
-        return (
-          `${waits} of a lock or of a client of 0.6.0, which waits for the key ${inFull(oldest.key)}: ` +
-          'upgrade that client, or give the job a name with no other keys below it'
-        );
-      }
-      const exception = kind === 'job' ? ' (or to a run of this job in a client of 0.6.0, which is harmless)' : '';
       return (
-        `${waits}, which belongs to a ${kindOf(holder)} of the same name${exception}. ` +
+        `${waits}, which belongs to a ${kindOf(holder)} of the same name. ` +
         'If one is called inside the other, the wait never ends: give each a name of its own'
       );
     }

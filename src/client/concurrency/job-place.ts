@@ -8,8 +8,8 @@ import type { Position } from './queue-place.js';
 import { Place } from './queue-place.js';
 
 /**
- * A place of a job with `rerunAfterCrash`. It is in the queue of the lock with the job's name, where the client of 0.6.0
- * waits too. Unlike a lock, it passes other keys below that name, such as the claim of the job `name/weekly`.
+ * A place of a job with `rerunAfterCrash`. It is in the queue of the lock with the job's name.
+ * Unlike a lock, it passes other keys below that name, such as the claim of the job `name/weekly`.
  */
 export class JobPlace extends Place {
   override readonly kind: QueueKind = 'job';

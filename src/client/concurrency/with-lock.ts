@@ -21,11 +21,6 @@ export interface HeldLock {
   readonly token: number;
   /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
   guard(): Compare;
-  /**
-   * Alias of `guard()`. It returns a condition, so `if (lock.isHeld())` is always true: ask `signal.aborted` instead.
-   * @deprecated Use `guard()`.
-   */
-  isHeld(): Compare;
 }
 
 /** Options of withLock, withLeadership and withSemaphore. */
@@ -88,7 +83,7 @@ async function runUnderLock<R>(
     // A lock that cannot be watched counts as lost too.
     place.gone(lost.signal).then(lose, lose);
     const guard = () => place.guard();
-    const held: HeldLock = { signal: told.signal, token: place.revision, guard, isHeld: guard };
+    const held: HeldLock = { signal: told.signal, token: place.revision, guard };
     const [outcome] = await Promise.allSettled([(async () => work(held))()]);
 
     // A function that kept the process busy, or a pause, has held back the timers and answers that tell of a loss.

@@ -1,4 +1,5 @@
 import type { TimerHandle } from '../../base/util/interfaces/env.js';
+import { backoffMs } from './backoff.js';
 import type { ClientEnv } from './env.js';
 import { checkHealth } from './health.js';
 import type { ConnectionUser, RedialOptions } from './redialer.js';
@@ -6,8 +7,6 @@ import { Redialer } from './redialer.js';
 import type { Call, Connection, Dialer } from './transport.js';
 
 /** First wait after a refused connection; doubles up to the maximum, with a quarter of jitter. */
-const BACKOFF_MIN_MS = 50;
-const BACKOFF_MAX_MS = 1000;
 /** An endpoint that has answered no call for this long, although it was asked, is silent. */
 const SILENT_MS = 500;
 /** Least time between two health checks of an endpoint. */
@@ -165,9 +164,8 @@ export class Endpoints {
 
   /** Records a refused or lost connection. */
   lost(endpoint: Endpoint): void {
-    const base = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(endpoint.failures, 10));
     endpoint.failures++;
-    endpoint.retryAt = this.#env.clock.now() + base + this.#env.rng.below(Math.ceil(base / 4));
+    endpoint.retryAt = this.#env.clock.now() + backoffMs(this.#env, endpoint.failures);
     this.#avoid(endpoint);
   }
 

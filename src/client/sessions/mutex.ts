@@ -65,14 +65,6 @@ export class Mutex {
     return this.#place.guard();
   }
 
-  /**
-   * Alias of `guard()`. It returns a condition, not a boolean.
-   * @deprecated Use `guard()`.
-   */
-  isHeld(): Compare {
-    return this.guard();
-  }
-
   async #take(options: TakeOptions): Promise<boolean> {
     const place = new Place(this.#session, this.#prefix);
     try {

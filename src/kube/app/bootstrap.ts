@@ -1,6 +1,7 @@
 /** Creates and restores the objects that every cluster starts with. Source: kube-apiserver, pkg/controlplane/controller. */
 import { randomUUID } from 'node:crypto';
 import type { Logger } from '../../base/util/interfaces/log.js';
+import { messageOf } from '../../base/util/thrown.js';
 import { ApiError } from '../api/api-error.js';
 import type { KubeObject } from '../api/object.js';
 import { timeText } from '../api/time-text.js';
@@ -11,7 +12,6 @@ import { serverContext } from '../apiserver/rest/server-user.js';
 import { DEFAULT_ACCOUNT, rootCaMap } from '../controllers/namespace-content.js';
 import type { KubeClock } from '../util/clock.js';
 import { sleep } from '../util/clock.js';
-import { messageOf } from '../util/thrown.js';
 
 export interface BootstrapOptions {
   readonly kinds: Kinds;

@@ -1,5 +1,5 @@
+import { stackOf } from '../../base/util/thrown.js';
 import type { KubeObject } from '../api/object.js';
-import { stackOf } from '../util/thrown.js';
 import type { Gvr, Informer, InformerHandler, KubeClock, Logger, ResourceClient } from './api.js';
 import { Reflector } from './reflector.js';
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { messageOf } from '../../base/util/thrown.js';
 import { sleep } from '../util/clock.js';
-import { messageOf } from '../util/thrown.js';
 import type { ApiClient, KubeClock, Logger } from './api.js';
 import { LeaseLock } from './lease-lock.js';
 

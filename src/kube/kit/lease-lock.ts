@@ -1,5 +1,5 @@
+import { messageOf } from '../../base/util/thrown.js';
 import type { Lease, LeaseSpec } from '../api/api-types.js';
-import { messageOf } from '../util/thrown.js';
 import type { ApiClient, KubeClock, Logger } from './api.js';
 import { isAlreadyExists, isConflict, orNull } from './api-status-error.js';
 import { LEASES } from './resources.js';

@@ -1,10 +1,10 @@
 import { given } from '../../base/util/objects/given.js';
+import { messageOf } from '../../base/util/thrown.js';
 import { clearTimeout, performance, setTimeout } from '../../base/util/time/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../../base/util/time/timeout.js';
 import type { Status } from '../api/api-error.js';
 import type { KubeObject } from '../api/object.js';
 import { sleep } from '../util/clock.js';
-import { messageOf } from '../util/thrown.js';
 import type { KubeClock, ListQuery, Logger, ResourceClient, WatchEventFromServer } from './api.js';
 import { ApiStatusError, isExpired } from './api-status-error.js';
 

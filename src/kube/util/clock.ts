@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/util/interfaces/log.js';
-import { stackOf } from './thrown.js';
+import { stackOf } from '../../base/util/thrown.js';
 
 /** Time in milliseconds. Tests pass a simulated clock. */
 export interface KubeClock {

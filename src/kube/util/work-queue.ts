@@ -1,5 +1,5 @@
+import { messageOf } from '../../base/util/thrown.js';
 import type { KubeClock } from './clock.js';
-import { messageOf } from './thrown.js';
 
 /**
  * Queue of keys. A key is queued once, is never processed by two workers, and is processed again if added meanwhile.

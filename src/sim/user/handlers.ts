@@ -15,7 +15,7 @@ type Method = (this: object, ...args: unknown[]) => unknown;
 const REJECT_MS = RESTART_MS + 100;
 const TIMEOUT_MS = 10_000;
 
-/** Settles as `result` does, or rejects if the service ends first. A request rejects when its timeout is over, as in earlier releases. */
+/** Settles as `result` does, or rejects if the service ends first. A request rejects when its timeout is over. */
 function untilCrash<T>(caller: SimProcess, service: SimProcess, result: Promise<T>, timeoutMs = 0): Promise<T> {
   const deadline = caller.clock.now() + timeoutMs;
   caller.beginCall(service);

@@ -133,7 +133,6 @@ export class Injector {
     }
   }
 
-  /** A fault at a wait schedules no event unless it strikes, so the schedules of earlier releases give the same runs. */
   #waitsOf(victim: SimProcess, counterNow: () => Counter): Timers {
     const { name, life, timers } = victim;
     const set: Timers['set'] = (delayMs, fire) => {
@@ -250,7 +249,7 @@ function placeText(victim: SimProcess, point: Message | Wait | null, at: Fault['
   return ` (in a ${methodOf(point.path)} of ${name}${lineText(line)}, ${MOMENTS[at]})`;
 }
 
-/** The client's test for a proxy is not counted, so that the schedules of 0.9.0, which had none, aim at the same calls. */
+/** The client's test for a proxy is not counted, so that the `call` of a fault counts the program's own calls. */
 function isProbe({ path }: Message): boolean {
   return path === Health.Check.path;
 }

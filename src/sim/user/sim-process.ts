@@ -71,7 +71,7 @@ export class SimProcess {
   readonly timers: Timers;
   /** The timers that the program sets for itself. Faults strike at them. */
   waits: Timers;
-  /** The further events at which faults strike. They have their own numbers, so that the waits keep those of earlier releases. */
+  /** The further events at which faults strike. A fault names them by `step`. */
   steps: Timers;
   readonly work: WorkQueue;
   activity = new Activity();
@@ -134,12 +134,12 @@ export class SimProcess {
     this.net = net;
   }
 
-  /** A visitor draws its own numbers, as it did in the runs that earlier releases have printed. */
+  /** A visitor draws its own numbers. */
   get rng(): Rng {
     return (visitor.getStore() ?? this).#rng;
   }
 
-  /** The numbers of node:crypto. A draw from `rng` would change the runs that earlier releases have printed. */
+  /** The numbers of node:crypto. */
   get cryptoRng(): Rng {
     return (visitor.getStore() ?? this).#cryptoRng;
   }

@@ -44,7 +44,6 @@ const SAMPLE: Required<StartOptions> = {
   clientLimits: '',
   warningUnaryMs: 0,
   distributedTracing: TRACING_DEFAULTS,
-  inlineSync: false,
   auditLogPath: '',
   auditLogRotation: { maxBytes: 0, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false },
   rereadOptions: async () => ({}),

@@ -75,8 +75,6 @@ export interface StartOptions {
     readonly instanceId?: string;
     readonly samplingRate?: number;
   };
-  /** --inline-sync: has no effect, since a dedicated thread always syncs the log. */
-  readonly inlineSync?: boolean;
   /** File of the audit log. Default '': none. */
   readonly auditLogPath?: string;
   /** Rotation of the audit log. Default: none. */

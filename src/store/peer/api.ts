@@ -24,7 +24,7 @@ export interface PeerHub {
    * @param term the only term in which the proposals may be appended, or 0 for any term. Not every leader obeys it: see `keepsTerms`
    */
   forward(to: bigint, proposals: Buffer[], term?: number): boolean;
-  /** Whether a member accepts a term with forwarded proposals. An etcd, or a Keel before 0.3, relays proposals to the next leader. */
+  /** Whether a member accepts a term with forwarded proposals. An etcd relays proposals to the next leader. */
   keepsTerms(id: bigint): boolean;
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */

@@ -150,7 +150,7 @@ id keel >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/kee
 flags=$(cd / && runuser -u keel -- /usr/local/bin/keel server --help 2>&1) ||
   fail 'the user keel cannot run /usr/local/bin/keel; install Node and Keel for all users'
 # A Keel without --members-file would ignore the list, and could bootstrap a cluster of its own.
-case $flags in *--members-file*) ;; *) fail 'this machine needs Keel 0.6.0 or newer; install that first' ;; esac
+case $flags in *--members-file*) ;; *) fail 'the Keel on this machine is too old for these files; upgrade it first' ;; esac
 mkdir -p /etc/keel
 echo "$member" >/etc/keel/installed.new
 sync /etc/keel/installed.new

@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/util/thrown.js';
 import type { RunningMember } from '../../index.js';
 import type { Hash, HashSource } from '../members/common-hash.js';
 import { compareHashes, isMissingRevision } from '../members/common-hash.js';
@@ -6,7 +7,6 @@ import type { Comparison, Coverage } from './events.js';
 import type { Guard } from './guard.js';
 import { pause } from './pause.js';
 import { RollbackDetector } from './rollback.js';
-import { messageOf } from './trial-error.js';
 
 /** The pause is at least this many times as long as etcd has hashed, which limits the hashes to 2 % of a member's time. */
 const PAUSE_FACTOR = 50;

@@ -2,8 +2,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { lockFile } from '../../base/env/disk/file-lock.js';
 import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/files/durable-file.js';
-import type { InitialMember } from '../../index.js';
-import { messageOf, TrialError } from './trial-error.js';
+import { messageOf } from '../../base/util/thrown.js';
+import type { InitialMember } from '../../store/server/index.js';
+import { TrialError } from './trial-error.js';
 
 /** What a later run needs to restart the learner and to remove it. It is on the disk before the cluster is changed. IDs are hex. */
 export interface TrialRecord {

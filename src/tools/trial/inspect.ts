@@ -1,9 +1,11 @@
 /** The first step of a trial, which only reads: it collects facts, and decides whether a learner may join. */
+
 import { freemem } from 'node:os';
 import { memoryLimit } from '../../base/env/system/process-memory.js';
 import { poolsOf } from '../../base/memory/index.js';
 import { compareVersions, ETCD_VERSION, OLDEST_VERSION } from '../../base/release/versions.js';
 import { hex } from '../../base/util/bytes/hex.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { Member } from '../../client/index.js';
 import { KeelError } from '../../client/index.js';
 import { defaultQuotaBytes } from '../../store/embed/trial.js';
@@ -11,7 +13,7 @@ import { formatBytes } from '../terminal/format-bytes.js';
 import type { TrialDirectory } from './directory.js';
 import type { EndpointStatus, Etcd } from './etcd.js';
 import { referenceAmong } from './etcd.js';
-import { messageOf, TrialError } from './trial-error.js';
+import { TrialError } from './trial-error.js';
 
 export const LEARNER_NAME = 'keel-try';
 

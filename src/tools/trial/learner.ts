@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { hex } from '../../base/util/bytes/hex.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { Member } from '../../client/index.js';
 import { KeelError } from '../../client/index.js';
 import type { RunningMember, TlsOptions } from '../../index.js';
@@ -10,7 +11,7 @@ import type { Etcd } from './etcd.js';
 import { explained, LEARNER_NAME } from './inspect.js';
 import type { Output } from './output.js';
 import { pause } from './pause.js';
-import { messageOf, TrialError } from './trial-error.js';
+import { TrialError } from './trial-error.js';
 
 export interface LearnerParts {
   readonly etcd: Etcd;

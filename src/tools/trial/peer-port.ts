@@ -1,16 +1,18 @@
 /** Chooses the learner's peer URLs, and checks that it and the members can reach each other. */
+
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { hex } from '../../base/util/bytes/hex.js';
 import { canonicalUrl, hostOfUrl, isEveryAddress } from '../../base/util/net/addresses.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { TlsOptions } from '../../index.js';
 import { ListenError } from '../../index.js';
 import { PeerProbe, parseListenUrl } from '../../store/embed/trial.js';
 import type { Facts } from './inspect.js';
 import { pause } from './pause.js';
-import { messageOf, TrialError } from './trial-error.js';
+import { TrialError } from './trial-error.js';
 
 export interface PeerOptions {
   /** Empty lists stand for the defaults. */

@@ -2,7 +2,3 @@
 export class TrialError extends Error {
   override readonly name = 'TrialError';
 }
-
-export function messageOf(err: unknown): string {
-  return err instanceof Error ? err.message : String(err);
-}

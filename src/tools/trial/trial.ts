@@ -1,6 +1,8 @@
 /** The steps of a trial, in their order. */
+
 import { once } from 'node:events';
 import { hex } from '../../base/util/bytes/hex.js';
+import { messageOf } from '../../base/util/thrown.js';
 import type { TrialRecord } from './directory.js';
 import { TrialDirectory } from './directory.js';
 import type { Etcd } from './etcd.js';
@@ -18,7 +20,7 @@ import type { PlanOptions } from './plan.js';
 import { planOf } from './plan.js';
 import type { Findings } from './report.js';
 import { reportOf } from './report.js';
-import { messageOf, TrialError } from './trial-error.js';
+import { TrialError } from './trial-error.js';
 
 export interface TrialOptions extends PeerOptions, PlanOptions {
   readonly isConfirmed: boolean;

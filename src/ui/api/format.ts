@@ -1,3 +1,4 @@
+import { indentJson } from '../../base/util/text/indent-json.js';
 import type { Bytes } from './bytes.js';
 import { fromHex, fromText, toHex, toHexDump, toText } from './bytes.js';
 
@@ -14,7 +15,7 @@ export function formatsOf(value: Bytes): readonly Format[] {
 export function formatted(value: Bytes, format: Format): string {
   if (format === 'hex') return toHexDump(value);
   const text = toText(value) ?? '';
-  return format === 'json' ? indented(text) : text;
+  return format === 'json' ? indentJson(text) : text;
 }
 
 /** Text to edit: JSON stays as it was written, and bytes are digits. */
@@ -36,24 +37,3 @@ export function flawOfJson(text: string): string | null {
     return (err as Error).message;
   }
 }
-
-/** Breaks valid JSON into lines. Its tokens stay as they are: JSON.parse would round long numbers. */
-function indented(text: string): string {
-  let depth = 0;
-  const line = (): string => `\n${'  '.repeat(depth)}`;
-  return text.replace(TOKENS, (token) => {
-    if (/^\s/.test(token)) return '';
-    if (/^[[{]\s*[\]}]$/.test(token)) return token[0] === '{' ? '{}' : '[]';
-    if (token === '{' || token === '[') {
-      depth++;
-      return token + line();
-    }
-    if (token === '}' || token === ']') {
-      depth--;
-      return line() + token;
-    }
-    return token === ',' ? token + line() : token === ':' ? ': ' : token;
-  });
-}
-
-const TOKENS = /"(?:[^"\\]|\\.)*"|\s+|\{\s*\}|\[\s*\]|[[\]{},:]/g;

@@ -43,7 +43,7 @@ export async function call(path: string, asked: Asked = {}): Promise<Response> {
   });
   if (response.ok) return response;
   const text = await response.text();
-  const message = messageOf(text) || response.statusText;
+  const message = statusMessage(text) || response.statusText;
   if (response.status === 401 || message.includes('"system:anonymous"')) needsToken.value = true;
   throw new KubeError(response.status, message);
 }
@@ -61,7 +61,7 @@ export async function getJson<T>(path: string, accept?: string): Promise<T> {
   return (await (await call(path, accept === undefined ? {} : { accept })).json()) as T;
 }
 
-function messageOf(text: string): string {
+function statusMessage(text: string): string {
   try {
     return (JSON.parse(text) as { message?: string }).message ?? text;
   } catch {

@@ -31,7 +31,7 @@ const COLUMNS: readonly (readonly [figure: TopFigure, sort: string, title: strin
 
 /** By gRPC's code. An etcd knows no such path. */
 const REFUSALS: Readonly<Record<number, string>> = {
-  5: 'This view needs Keel 0.4.0 or later.',
+  5: 'This view needs Keel, and this server is etcd.',
   7: 'Only users with the role root may see who uses the store.',
 };
 
@@ -63,8 +63,7 @@ export function TopView(): JSX.Element {
   if (error !== '') return <p class="empty">{error}</p>;
   if (answer === null) return <p class="empty">Loading</p>;
   const hasEstimates = TABLES.some(([table]) => answer[table].rows?.some(({ estimated }) => estimated));
-  // Keel 0.4.0 sends no full load.
-  const fullLoad = Number(answer.full_load ?? answer.total.load ?? 1);
+  const fullLoad = Number(answer.full_load ?? 1);
   return (
     <main class="list top">
       <Chart calls={answer.calls_per_second.map(Number)} />

@@ -81,19 +81,3 @@ function flock(fd: number, path: string, mode: LockMode): boolean {
     `cannot lock ${path}: the package fs-native-extensions does not load on this system, and the program flock failed (${error?.message ?? signal ?? `status ${status}`}); install either`,
   );
 }
-
-/**
- * Puts a file with a lasting lock in the place of the LOCK of a LevelDB that this process has open. Earlier releases of Keel look at
- * no other lock. LevelDB keeps its own lock on the old file, which has no name any more, so there is no moment without one.
- */
-export function secureLevelLock(dir: string): Unlock {
-  // On Windows LevelDB's lock lasts already. The lock of the program flock would not keep another LevelDB out.
-  const unlock = process.platform === 'win32' || addon() === null ? null : lockFile(`${dir}/LOCK.new`, 'exclusive');
-  try {
-    if (unlock !== null) fs.renameSync(`${dir}/LOCK.new`, `${dir}/LOCK`);
-  } catch (err) {
-    unlock?.();
-    throw withFile(err, `${dir}/LOCK.new`);
-  }
-  return unlock ?? (() => {});
-}

@@ -26,7 +26,7 @@ import type {
 import type { Logger } from '../../util/interfaces/log.js';
 import { nullLogger } from '../../util/interfaces/log.js';
 import { usesTrick } from '../../util/runtime/tricks.js';
-import { lockFile, secureLevelLock } from './file-lock.js';
+import { lockFile } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
 import { LevelBatches } from './level-batch.js';
 import { OpenFolder, syncFolderLater, withUsualPaths } from './open-folder.js';
@@ -128,10 +128,8 @@ export class LevelStores implements KvStores {
       maxFileSize: o.maxFileSize,
       blockSize: o.blockSize,
     });
-    let unlock = (): void => {};
     try {
       await db.open();
-      unlock = secureLevelLock(location);
       folder ??= new OpenFolder(dir);
       // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
       if (create) await syncFolderLater(dirname(dir));
@@ -140,11 +138,11 @@ export class LevelStores implements KvStores {
       const unpinCurrent = this.#guard?.pin(`${dir}/CURRENT`, { isReplacedAtOpen: true });
       // The directory's pin guards the store while a reopening replaces CURRENT.
       const unpinDir = this.#guard?.pin(dir);
-      const release = () => releaseMaps().finally(unlock).finally(unpinCurrent).finally(unpinDir);
+      const release = () => releaseMaps().finally(unpinCurrent).finally(unpinDir);
       return new LevelStore(db, folder, release, o, this.#guard);
     } catch (err) {
       innermost(err).message = withUsualPaths(innermost(err).message);
-      await db.close().finally(unlock);
+      await db.close();
       folder?.close();
       throw err;
     }

@@ -256,12 +256,12 @@ function replace(this: unknown, key: string, value: unknown): unknown {
   const original = (this as Record<string, unknown>)[key];
   if (typeof original === 'bigint') return String(original);
   if (original instanceof Uint8Array) return Buffer.from(original).toString('base64');
-  if (original instanceof Error) return messageOf(original);
+  if (original instanceof Error) return messageWithCauses(original);
   if (original instanceof Map) return Object.fromEntries(original);
   if (original instanceof Set) return [...original];
   return value;
 }
 
-function messageOf(error: Error): string {
-  return error.cause instanceof Error ? `${error.message}: ${messageOf(error.cause)}` : error.message;
+function messageWithCauses(error: Error): string {
+  return error.cause instanceof Error ? `${error.message}: ${messageWithCauses(error.cause)}` : error.message;
 }

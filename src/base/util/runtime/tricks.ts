@@ -11,16 +11,13 @@ export const TRICKS = [
   'wasm-crc',
 ] as const;
 
-/** Tricks of earlier releases. Their names are accepted without a warning. */
-const REMOVED = ['serial-scavenge', 'early-compile', 'idle-gc', 'level-reads'];
-
 export type Trick = (typeof TRICKS)[number];
 
 /** @param setting names between commas, or `all`. An unknown name causes a warning: it may be of another version. */
 export function parseTricksOff(setting = ''): ReadonlySet<Trick> {
   const names = setting.split(/[\s,]+/).filter((name) => name !== '');
   for (const name of names) {
-    if (name === 'all' || REMOVED.includes(name) || TRICKS.some((trick) => trick === name)) continue;
+    if (name === 'all' || TRICKS.some((trick) => trick === name)) continue;
     process.emitWarning(`KEEL_TRICKS_OFF: unknown trick "${name}"; use all, or some of ${TRICKS.join(', ')}`);
   }
   return new Set(TRICKS.filter((trick) => names.includes(trick) || names.includes('all')));

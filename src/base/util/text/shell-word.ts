@@ -2,3 +2,7 @@
 export function shellWord(text: string): string {
   return /^[\w@%+:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
+
+export function shellWords(texts: readonly string[]): string {
+  return texts.map(shellWord).join(' ');
+}

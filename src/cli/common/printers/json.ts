@@ -1,3 +1,4 @@
+import { escapeHtml } from '../../../base/go/escape-html.js';
 import * as wire from '../../../base/wire/index.js';
 
 /** Encoded JSON. */
@@ -86,11 +87,6 @@ function jsonText(v: unknown): string {
   if (typeof v === 'string') return escapeHtml(JSON.stringify(v));
   if (Array.isArray(v)) return `[${v.map(jsonText).join(',')}]`;
   return JSON.stringify(v);
-}
-
-/** Go escapes characters that are special in HTML. */
-function escapeHtml(text: string): string {
-  return text.replace(/[<>&\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /** JSON lets control characters beyond ASCII stand, and a terminal would obey them. */

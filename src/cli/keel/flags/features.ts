@@ -181,13 +181,6 @@ export const OWN = group('Keel', [
     "On damaged data, 'repair' moves it aside and rebuilds it from the log or the peers; 'stop' changes nothing and exits.",
   ],
   [
-    'inline-sync',
-    'bool',
-    'true',
-    'Sync the log in the main thread.',
-    { inert: 'a dedicated thread always syncs the log' },
-  ],
-  [
     'memory-budget',
     'size',
     { config: 'memoryBudget' },

@@ -1,7 +1,8 @@
 import { parseDurationMs } from '../../../base/go/duration.js';
 import { parseInitialCluster } from '../../../base/go/initial-cluster.js';
 import type { MemberConfig, StartOptions } from '../../../index.js';
-import { ConfigError, memberDefaults, validateConfig } from '../../../index.js';
+import { ConfigError, memberDefaults } from '../../../index.js';
+import { validate as validateConfig } from '../../../store/server/index.js';
 import { FALLBACK_RETENTION } from '../../../tools/config/fallback-retention.js';
 import { byEitherName, featureGates, mustUseOneName } from '../flags/feature-gates.js';
 import type { Flag, Parsed } from '../flags/flag-set.js';

@@ -17,7 +17,7 @@ async function runBackupNow(context: Context, args: string[]): Promise<void> {
     context.printer.print({ codec: BackupNowResponse, simple }, reply);
   } catch (err) {
     if (!(err instanceof KeelError) || err.grpcCode !== GrpcCode.UNIMPLEMENTED) throw err;
-    throw new Fail(Exit.ERROR, 'backup now needs Keel 0.4.0 or later, and this member is an etcd or an older Keel');
+    throw new Fail(Exit.ERROR, 'backup now needs Keel, and this member is an etcd');
   }
 }
 

@@ -47,7 +47,7 @@ async function comparableEndpoints(context: Context, members: readonly wire.Memb
   return endpoints;
 }
 
-/** The learners of etcd, and of Keel before 0.6.0, refuse HashKV. Asking for a future revision costs the others nothing. */
+/** The learners of etcd refuse HashKV. Asking for a future revision costs the others nothing. */
 function refusesHash(context: Context, endpoint: string): Promise<boolean> {
   return call(context, Maintenance.HashKV, { revision: Number.MAX_SAFE_INTEGER }, 'read', { endpoint }).then(
     () => false,

@@ -41,7 +41,7 @@ async function askAndPrint(context: Context, request: Input<LimitRequest>): Prom
   // A format that cannot be printed must be refused before anything has changed.
   const format = context.flags.string('write-out');
   if (!FORMATS.includes(format)) throw new Fail(Exit.BAD_FEATURE, `${format} not supported as output format`);
-  const response = await orFail(askKeel(context, Keel.Limit, request, 'limit needs Keel 0.5.0 or later'));
+  const response = await orFail(askKeel(context, Keel.Limit, request, 'limit'));
   context.printer.print(LIMIT_OUTPUT, response);
   for (const user of response.unknownUsers) context.io.err(`Warning: ${unknownUserWarning(shownText(user))}\n`);
   return response.members.filter(({ error }) => error !== '');

@@ -60,9 +60,8 @@ function rowsOf(report: TopResponse, table: Table): TopRow[] {
   return report[table]?.rows ?? [];
 }
 
-function cellsOf(row: TopRow, { total, fullLoad }: TopResponse): string[] {
-  // Keel 0.4.0 sends no full load.
-  const share = `${Math.round((100 * row.load) / Math.max(1, total?.load ?? 0, fullLoad))}%`;
+function cellsOf(row: TopRow, { fullLoad }: TopResponse): string[] {
+  const share = `${Math.round((100 * row.load) / Math.max(1, fullLoad))}%`;
   const { calls, bytesIn, bytesOut, keysRead, errors, watches, backlog } = row;
   const cells = [share, calls, formatBytes(bytesIn), formatBytes(bytesOut), keysRead, errors, watches, backlog];
   return cells.map((cell) => (row.estimated && cell !== 0 ? `~${cell}` : `${cell}`));

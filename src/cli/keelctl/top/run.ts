@@ -41,7 +41,7 @@ export async function runTop(context: Context, args: string[]): Promise<void> {
 }
 
 function ask(context: Context, limit: number, sort: string): Promise<TopResponse> {
-  return askKeel(context, Keel.Top, { limit, sort }, 'top needs Keel 0.4.0 or later');
+  return askKeel(context, Keel.Top, { limit, sort }, 'top');
 }
 
 /** Text with as many rows of each table as fit the screen. */

@@ -1,5 +1,6 @@
 /** Encodes an OpenAPI v2 document as protobuf, which kubectl asks for. Field numbers: openapi.v2 of Google's gnostic. */
 
+import { varints } from '../../../base/util/bytes/varint.js';
 import { getOwn } from '../../../base/util/objects/own.js';
 import { jsonText } from '../encoding/whole-json.js';
 import type { JsonObject, JsonValue } from '../object.js';
@@ -11,28 +12,16 @@ type Scalar = 'bool' | 'int' | 'double';
 type Field = readonly [number: number, type: Encode | Scalar];
 type Fields = Readonly<Record<string, Field>>;
 
-function varint(value: number): Buffer {
-  const bytes: number[] = [];
-  let rest = value;
-  for (; rest > 127; rest = Math.floor(rest / 128)) bytes.push((rest % 128) | 128);
-  bytes.push(rest);
-  return Buffer.from(bytes);
-}
-
-const delimited = (number: number, content: Buffer): Buffer[] => [
-  varint(number * 8 + 2),
-  varint(content.length),
-  content,
-];
+const delimited = (number: number, content: Buffer): Buffer[] => [varints(number * 8 + 2, content.length), content];
 
 function encodeField([number, type]: Field, value: JsonValue): Buffer[] {
   if (typeof type === 'function') return delimited(number, type(value));
   if (type === 'double') {
     const double = Buffer.alloc(8);
     double.writeDoubleLE(Number(value));
-    return [varint(number * 8 + 1), double];
+    return [varints(number * 8 + 1), double];
   }
-  return [varint(number * 8), varint(Math.max(0, Number(value)))];
+  return [varints(number * 8, Math.max(0, Number(value)))];
 }
 
 /** @param extensions number of the protobuf field that holds the `x-` properties, 0 for none */

@@ -1,4 +1,5 @@
 /** Parses request bodies in JSON, and finds what JSON.parse does not report: duplicates and deep nesting. */
+import { messageOf } from '../../../base/util/thrown.js';
 import { ApiError, badRequest } from '../api-error.js';
 import type { JsonValue } from '../object.js';
 import { closingQuote, parseWhole } from './whole-json.js';
@@ -44,7 +45,7 @@ export function parseJson(text: string): JsonValue {
   try {
     return parseWhole(text);
   } catch (error) {
-    throw new TextError(error instanceof Error ? error.message : String(error));
+    throw new TextError(messageOf(error));
   }
 }
 

@@ -3,9 +3,10 @@
  * that drop the rights are loaded from the machine, with the node's PATH. The last of them enters the view and changes
  * the user. Only the shell after it applies what the pod has chosen: variables, working directory and program.
  */
+
 import { join, relative } from 'node:path';
+import { shellWord } from '../../../base/util/text/shell-word.js';
 import { TOOLS_PATH } from './machine.js';
-import { quote } from './shell.js';
 import type { User } from './user.js';
 import { setprivArgs } from './user.js';
 import { MACHINE } from './view.js';
@@ -49,11 +50,11 @@ export function commandArgs(setting: CommandContext, dir: string, hasView: boole
   const report = isFirst ? '>&3' : '>&2';
   // Another user may have no way through the folders above the run's.
   const inRun = hasView ? '..' : relative(toolsDir(dir), workingDir);
-  const path = quote(inRun.startsWith('..') ? workingDir : `./${inRun}`);
+  const path = shellWord(inRun.startsWith('..') ? workingDir : `./${inRun}`);
   const script = [
     `exec ${ROOT_FD}<&-`,
     `[ -d ${path} ] || mkdir -p -- ${path} 2${report} || exit 126`,
-    `cd -- ${quote(workingDir)} 2>/dev/null || cd -P -- ${path} 2${report} || exit 126`,
+    `cd -- ${shellWord(workingDir)} 2>/dev/null || cd -P -- ${path} 2${report} || exit 126`,
     'unset OLDPWD',
     // `env` sets the variables whose names a shell drops: `data-1`.
     'keel_env=$(command -v env) keel_odd= keel_i=0',

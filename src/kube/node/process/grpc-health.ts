@@ -2,7 +2,9 @@
  * Client for `grpc.health.v1.Health/Check`, by hand over plain HTTP/2: one small message each way. Source: gRPC over
  * HTTP/2; gRPC health checking protocol.
  */
+
 import { connect } from 'node:http2';
+import { varints } from '../../../base/util/bytes/varint.js';
 import { dialError } from './network/dial.js';
 
 const STATUS_NAMES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
@@ -73,15 +75,10 @@ function decoded(message: string): string {
 /** HealthCheckRequest { string service = 1 }, uncompressed, after its length. */
 function checkRequest(service: string): Buffer {
   const name = Buffer.from(service);
-  const length = name.length === 0 ? [] : [0x0a, ...varint(name.length)];
-  const body = Buffer.concat([Buffer.from(length), name]);
+  const body = name.length === 0 ? name : Buffer.concat([varints(0x0a, name.length), name]);
   const head = Buffer.alloc(5);
   head.writeUInt32BE(body.length, 1);
   return Buffer.concat([head, body]);
-}
-
-function varint(value: number): number[] {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
 }
 
 /** Status in HealthCheckResponse { ServingStatus status = 1 }. 0 is not on the wire. */

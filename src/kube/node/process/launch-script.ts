@@ -3,9 +3,9 @@
  * file, where a restarted kubelet finds it. It keeps the node's rights and root folder. Descriptor 3 gets its process
  * id outside of the namespace, then errors, or `ok` once the container runs.
  */
+import { shellWord, shellWords } from '../../../base/util/text/shell-word.js';
 import type { CommandContext } from './command.js';
 import { commandArgs } from './command.js';
-import { quote, quoteAll } from './shell.js';
 
 export interface Launch extends CommandContext {
   /** Folder of this run, with the log, the exit status and our own files. */
@@ -30,16 +30,17 @@ export function launchScript(launch: Launch): string {
   if (view !== null) {
     lines.push(view);
     const file = '/proc/sys/kernel/hostname';
-    if (hostname !== '') lines.push(`hostname ${quote(hostname)} 2>/dev/null || printf %s ${quote(hostname)} >${file}`);
+    if (hostname !== '')
+      lines.push(`hostname ${shellWord(hostname)} 2>/dev/null || printf %s ${shellWord(hostname)} >${file}`);
   }
   const terminal = launch.tty ? ['sh', `${dir}/terminal.sh`, dir] : [];
   lines.push(
     'set +e',
     // A trap lets the shell survive the signal. The program that it starts has no trap.
     'trap : HUP INT QUIT TERM USR1 USR2 ALRM PIPE',
-    `(exec ${quoteAll([...terminal, ...commandArgs(launch, dir, view !== null, true)])} "$@")`,
-    `echo $? >${quote(`${dir}/exit.new`)}`,
-    `mv ${quote(`${dir}/exit.new`)} ${quote(`${dir}/exit`)}`,
+    `(exec ${shellWords([...terminal, ...commandArgs(launch, dir, view !== null, true)])} "$@")`,
+    `echo $? >${shellWord(`${dir}/exit.new`)}`,
+    `mv ${shellWord(`${dir}/exit.new`)} ${shellWord(`${dir}/exit`)}`,
   );
   return `${lines.join('\n')}\n`;
 }

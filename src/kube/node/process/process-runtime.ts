@@ -1,6 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { shellWord } from '../../../base/util/text/shell-word.js';
 import type { Container, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
 import type {
   AgentCommand,
@@ -41,7 +42,6 @@ import { PodPorts } from './network/pod-ports.js';
 import { probe as probeContainer } from './probe.js';
 import { RunFolders } from './run-folders.js';
 import { attachTo, execIn, outcomeOf } from './session.js';
-import { quote } from './shell.js';
 import type { ContainerOptions } from './start-container.js';
 import { startContainer } from './start-container.js';
 import { sysctlScript } from './sysctls.js';
@@ -299,7 +299,7 @@ export class ProcessRuntime implements Runtime {
     if (known === undefined) {
       const { context, namespaces } = this.#options;
       const mountMemory = async (folder: string, options: readonly string[]): Promise<void> => {
-        const at = quote(folder);
+        const at = shellWord(folder);
         await this.#pods.get(uid)?.holder?.run(`mountpoint -q ${at} || mount -t tmpfs -o ${options} keel ${at}`);
       };
       const volumes = new PodVolumes({

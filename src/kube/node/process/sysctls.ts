@@ -1,8 +1,8 @@
 /** Kernel settings that a pod has for itself. Source: core/v1 Sysctl. */
+import { shellWord } from '../../../base/util/text/shell-word.js';
 import type { Pod } from '../../api/api-types.js';
 import { forbiddenSysctls, sysctlPath } from '../checks/sysctls.js';
 import { RuntimeError } from '../runtime/runtime.js';
-import { quote } from './shell.js';
 
 /**
  * Commands that make the settings, from inside the namespaces of the pod.
@@ -16,7 +16,7 @@ export function sysctlScript({ spec }: Pod, hasNetwork: boolean): string {
   const lines = (spec.securityContext?.sysctls ?? []).map(({ name, value }) => {
     const path = sysctlPath(name);
     const isOwn = hasNetwork || !path.startsWith('/proc/sys/net/');
-    return isOwn ? `printf %s ${quote(value)} >${path}\n` : '';
+    return isOwn ? `printf %s ${shellWord(value)} >${path}\n` : '';
   });
   return lines.join('');
 }

@@ -3,7 +3,7 @@
  * no mount of this namespace changes, and its working directory is the namespace's root: see `Namespaces.create`. So
  * all tools are loaded from the machine, and `mount` enters the view only afterwards.
  */
-import { quote, quoteAll } from './shell.js';
+import { shellWord, shellWords } from '../../../base/util/text/shell-word.js';
 import type { View } from './view.js';
 import { MACHINE } from './view.js';
 
@@ -16,16 +16,16 @@ export function viewScript(view: View, root: string, isReadOnly = false): string
   const here = (path: string): string => `.${path}`;
   const lines = [
     // A source may contain the new root, whose mounts must not be copied with it: their mount points could not be removed.
-    `mount -t tmpfs -o mode=755 --make-unbindable keel ${quote(root)}`,
-    `cd ${quote(root)}`,
-    `mkdir -p ${quoteAll([MACHINE, ...view.folders, ...view.bound].map(here))}`,
+    `mount -t tmpfs -o mode=755 --make-unbindable keel ${shellWord(root)}`,
+    `cd ${shellWord(root)}`,
+    `mkdir -p ${shellWords([MACHINE, ...view.folders, ...view.bound].map(here))}`,
   ];
-  if (view.files.length > 0) lines.push(`touch ${quoteAll(view.files.map(here))}`);
+  if (view.files.length > 0) lines.push(`touch ${shellWords(view.files.map(here))}`);
   // Sources wait directly below the root. A pod could cover any other folder above them with links of its own.
   const staged = view.mounts.map((mount, i) => ({ ...mount, stage: `/.mount-${i}` }));
   lines.push('folders=.');
   for (const { source, stage } of staged) {
-    lines.push(`if [ -d ${quote(source)} ]; then folders="$folders .${stage}"; else : >.${stage}; fi`);
+    lines.push(`if [ -d ${shellWord(source)} ]; then folders="$folders .${stage}"; else : >.${stage}; fi`);
   }
   lines.push('mkdir -p $folders');
   // Mount all at once: a process for each would take longer than the mounts.
@@ -34,29 +34,29 @@ export function viewScript(view: View, root: string, isReadOnly = false): string
   );
   const file = `${here(MACHINE)}/mounts`;
   lines.push(
-    `printf '%s\\n' ${quoteAll(table)} >${file}`,
+    `printf '%s\\n' ${shellWords(table)} >${file}`,
     `mount -a -T ${file}`,
-    `mount --make-private ${quote(root)}`,
+    `mount --make-private ${shellWord(root)}`,
   );
   for (const { folder, mode, linked, copied } of view.rest) {
     const from = folder === '/' ? '' : folder;
-    const into = quote(here(folder));
+    const into = shellWord(here(folder));
     if (mode !== 0o755) lines.push(`chmod ${mode.toString(8)} ${into}`);
-    if (linked.length > 0) lines.push(`ln -s ${quoteAll(linked.map((name) => `${MACHINE}${from}/${name}`))} ${into}`);
-    if (copied.length > 0) lines.push(`cp -P ${quoteAll(copied.map((name) => `${from}/${name}`))} ${into}`);
+    if (linked.length > 0) lines.push(`ln -s ${shellWords(linked.map((name) => `${MACHINE}${from}/${name}`))} ${into}`);
+    if (copied.length > 0) lines.push(`cp -P ${shellWords(copied.map((name) => `${from}/${name}`))} ${into}`);
   }
   for (const { stage, identity, readOnly } of staged) {
     const replaced = "{ echo 'a subPath was replaced during the start' >&2; exit 1; }";
     if (identity !== undefined) lines.push(`[ "$(stat -c %d:%i .${stage})" = ${identity} ] || ${replaced}`);
-    if (readOnly) lines.push(`mount -o remount,bind,ro ${quote(root + stage)}`);
+    if (readOnly) lines.push(`mount -o remount,bind,ro ${shellWord(root + stage)}`);
   }
   lines.push(`exec pivot_root . ${here(MACHINE)}`);
 
   const mount = (...words: string[]): string =>
-    `mount --namespace ${OWN_MOUNTS} --internal-only --no-mtab ${quoteAll(words)}`;
+    `mount --namespace ${OWN_MOUNTS} --internal-only --no-mtab ${shellWords(words)}`;
   return [
     // Not an argument: the names of a large folder exceed its limit.
-    `printf %s ${quote(lines.join('\n'))} | nsenter --mount=${OWN_MOUNTS} sh -e`,
+    `printf %s ${shellWord(lines.join('\n'))} | nsenter --mount=${OWN_MOUNTS} sh -e`,
     // pivot_root has moved the working directory of this shell to the new root.
     `exec ${ROOT_FD}<.`,
     'cd -P /',

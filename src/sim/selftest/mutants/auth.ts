@@ -4,7 +4,6 @@ import { focus, keepsShortLog } from './mutant.js';
 export const AUTH_MUTANTS: readonly Mutant[] = [
   {
     name: 'auth-revision-not-loaded',
-    alias: '62',
     breaks: 'a restarted member counts auth revisions from 1 again',
     settings: focus(['crash'], { others: { auth: 1 } }),
     edits: [
@@ -13,7 +12,6 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'auth-not-loaded-from-snapshot',
-    alias: '63',
     breaks: 'users and roles are not loaded from a snapshot',
     settings: focus(['crash', 'swamp'], { others: { auth: 8 } }),
     needs: keepsShortLog,

@@ -1,4 +1,4 @@
-/** How Keel 0.10.0 let a diverged state out of its member, or lost the quorum for its repair. */
+/** Bugs that let a diverged state out of its member, or lose the quorum for its repair. */
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

@@ -44,7 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
 /** @throws Error with a message for the user */
 export function mutantNamed(name: string): Mutant {
   const all = [...MUTANTS, ...CLIENT_MUTANTS];
-  const mutant = all.find((candidate) => candidate.name === name || candidate.alias === name);
+  const mutant = all.find((candidate) => candidate.name === name);
   if (mutant === undefined)
     throw new Error(`no known bug is named ${name}; the names are ${all.map((one) => one.name).join(', ')}`);
   return mutant;

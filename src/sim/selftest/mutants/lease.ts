@@ -4,7 +4,6 @@ import { focus } from './mutant.js';
 export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'lease-revoked-by-old-leader',
-    alias: '55',
     breaks: 'a deposed leader goes on to revoke leases, which may have been renewed since',
     settings: focus(['pause', 'isolate'], { leaseHolders: 8, opsPerSecond: 20, loadMs: 16_000, faultEveryMs: 1500 }),
     edits: [
@@ -34,7 +33,6 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lease-renewed-during-revoke',
-    alias: '56',
     breaks: 'an expired lease is renewed while its revoke is under way',
     settings: focus([], { members: 1, leaseHolders: 12, opsPerSecond: 20, loadMs: 16_000, driftPpm: 50 }),
     edits: [

@@ -13,14 +13,12 @@ export interface Edit {
 /** Known bug of another store, as edits of the build that put it back. */
 export interface Mutant {
   readonly name: string;
-  /** Earlier name, which `--mutant` still takes. */
-  readonly alias?: string;
-  /** Effect, as `npm run sim:mutants` prints it. */
+  /** Effect, as `npm run sim -- mutants` prints it. */
   readonly breaks: string;
   readonly edits: readonly Edit[];
   /** Options under which one of a few seeds shows it, as `--set` takes them. */
   readonly settings?: Overrides;
-  /** Whether a seed's other options can show it. `npm run sim:mutants` skips the rest. */
+  /** Whether a seed's other options can show it. `npm run sim -- mutants` skips the rest. */
   readonly needs?: (options: SimOptions) => boolean;
 }
 

@@ -10,7 +10,6 @@ const TOMBSTONE_DROPPED: Edit = {
 export const MVCC_MUTANTS: readonly Mutant[] = [
   {
     name: 'mvcc-compaction-drops-newest-revision',
-    alias: '33',
     breaks: 'a compaction deletes the newest row, and a restart goes back to an earlier revision',
     settings: focus([], { members: 1, watchers: 24, keys: 4, opsPerSecond: 200, loadMs: 16_000 }),
     edits: [
@@ -20,7 +19,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-txn-depends-on-compaction-progress',
-    alias: '35',
     breaks: "whether a transaction is refused depends on the member's own progress in compaction",
     settings: focus([], { opsPerSecond: 200, clients: 8 }),
     needs: ({ config }) => config.compactionSleepMs >= 10 && config.compactionBatchLimit < 10,
@@ -28,7 +26,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-txn-half-applied',
-    alias: '36',
     breaks: 'a transaction fails half way and keeps its first writes',
     settings: focus([], { members: 1, opsPerSecond: 200 }),
     edits: [
@@ -41,7 +38,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-progress-before-events',
-    alias: '43',
     breaks: 'a progress notification overtakes events',
     settings: focus([], { members: 1, watchers: 8 }),
     edits: [
@@ -54,7 +50,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-watch-repeats-after-snapshot',
-    alias: '44',
     breaks: 'a watch starts again from its beginning when a snapshot is installed',
     settings: focus(['late-snapshot'], { watchers: 8, faultEveryMs: 1500 }),
     needs: keepsShortLog,
@@ -68,7 +63,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-full-stream-loses-event',
-    alias: '45',
     breaks: 'the event that finds a stream full is lost',
     settings: focus([], { members: 1, watchers: 8 }),
     edits: [
@@ -81,14 +75,12 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-compaction-drops-tombstone',
-    alias: '46',
     breaks: 'a compaction at the revision of a deletion drops its tombstone, and watches miss the event',
     settings: focus([], { members: 1, watchers: 24, keys: 4, opsPerSecond: 200, loadMs: 16_000 }),
     edits: [TOMBSTONE_DROPPED],
   },
   {
     name: 'mvcc-watch-before-start',
-    alias: '47',
     breaks: 'a watch with a future start gets earlier events',
     settings: focus(['clog', 'isolate'], { watchers: 12 }),
     edits: [
@@ -101,7 +93,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-new-watch-misses-event',
-    alias: '48',
     breaks: 'a watch that starts at the current revision misses its events',
     settings: focus([], { members: 1, watchers: 48, keys: 4, opsPerSecond: 20 }),
     edits: [
@@ -114,7 +105,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'mvcc-watch-forgotten-at-snapshot',
-    alias: '49',
     breaks: 'watches that lag get nothing more after the install of a snapshot',
     settings: focus(['late-snapshot'], { watchers: 12, faultEveryMs: 1500 }),
     needs: keepsShortLog,

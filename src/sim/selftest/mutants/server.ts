@@ -6,7 +6,6 @@ const CUT_OFF = focus(['isolate'], { others: { failover: 2 }, loadMs: 20_000, op
 export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-late-read-index',
-    alias: '5',
     breaks: 'a late answer to a read index confirms reads that came after it',
     settings: focus(['clog'], { others: { verifiers: 2 }, clients: 12 }),
     edits: [{ file: 'store/server/replication/read-index.js', from: '&& round.ctx <= ctx', to: '' }],
@@ -37,7 +36,6 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'server-divergence-ignored',
-    alias: '28',
     breaks: 'a member whose state differs goes on, leads, and sends its state to others',
     settings: focus(['skew']),
     edits: [
@@ -50,7 +48,6 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'server-defragment-during-install',
-    alias: '30',
     breaks: 'a defragmentation runs while a snapshot is installed',
     settings: focus(['late-snapshot'], { faultEveryMs: 1500 }),
     needs: keepsShortLog,
@@ -71,7 +68,6 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'server-lease-wall-clock',
-    alias: '59',
     breaks: 'leases expire by the wall clock, which may jump',
     settings: focus(['wall-jump'], { leaseHolders: 3 }),
     edits: [
@@ -94,7 +90,6 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'server-promotion-not-stored',
-    alias: '65',
     breaks: 'the promotion of a learner is lost at a restart',
     settings: focus(['crash'], { others: { operators: 1 }, loadMs: 24_000, opsPerSecond: 20, faultEveryMs: 3000 }),
     needs: keepsShortLog,

@@ -1,4 +1,4 @@
-/** How Keel 0.6.0 and 0.7.0 treated copies and strangers. */
+/** Bugs in the treatment of copies and strangers. */
 import type { Edit, Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 

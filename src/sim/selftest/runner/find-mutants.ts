@@ -1,4 +1,4 @@
-/** `npm run sim:mutants`: puts each known bug back, and runs seeds until one finds it. */
+/** `npm run sim -- mutants`: puts each known bug back, and runs seeds until one finds it. */
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -13,7 +13,7 @@ import { runSeed } from './seed.js';
 
 ignoreUserSignals();
 
-const USAGE = `npm run sim:mutants -- [options]
+const USAGE = `npm run sim -- mutants [options]
   --only A,B      these of them
   --seeds N       tried for each, default 1000
   --seconds N     spent on each at most, default 180
@@ -53,7 +53,7 @@ let args: ReturnType<typeof parse>;
 try {
   args = parse();
 } catch (err) {
-  process.stderr.write(`sim:mutants: ${(err as Error).message}\n${USAGE}\n`);
+  process.stderr.write(`mutants: ${(err as Error).message}\n${USAGE}\n`);
   process.exit(2);
 }
 const say = (line: string): void => void process.stdout.write(`${line}\n`);

@@ -1,4 +1,4 @@
-/** Worker thread of `npm run sim:mutants`: answers the options of each seed with its failure under one known bug. */
+/** Worker thread of `npm run sim -- mutants`: answers the options of each seed with its failure under one known bug. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { importMutated } from '../mutants/build-copy.js';
 import type { SimOptions } from '../options.js';

@@ -1,6 +1,7 @@
+import { escapeHtml } from '../../../base/go/escape-html.js';
 import type { Timers } from '../../../base/util/interfaces/env.js';
 import type { AnyCodec } from '../../../base/wire/index.js';
-import { escapeHtml, toJson } from './codec/encode.js';
+import { toJson } from './codec/encode.js';
 
 /** Elements of a repeated field as JSON. */
 export interface JsonElements {

@@ -1,6 +1,6 @@
+import { escapeHtml } from '../../../base/go/escape-html.js';
 import type { Status } from '../../rpc/index.js';
 import { Code } from '../../rpc/index.js';
-import { escapeHtml } from './codec/encode.js';
 
 /** HTTP status for a gRPC code, as in grpc-gateway. */
 export function httpStatusOf(code: number): number {

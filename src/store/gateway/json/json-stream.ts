@@ -1,9 +1,10 @@
+import { escapeHtml } from '../../../base/go/escape-html.js';
 import type { ClientReader } from '../../../base/memory/index.js';
 import type { CallMetrics, Status, StreamRoute } from '../../rpc/index.js';
 import { CLIENT_LEFT, Code, StreamCall } from '../../rpc/index.js';
 import type { ExchangeListener } from '../http.js';
 import { BodyTimer } from './body-timer.js';
-import { escapeHtml, toJson } from './codec/encode.js';
+import { toJson } from './codec/encode.js';
 import { JsonSplitter } from './codec/splitter.js';
 import { hangUp, refuse } from './gateway-context.js';
 import type { JsonCall } from './json-call.js';

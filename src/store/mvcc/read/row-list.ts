@@ -1,6 +1,6 @@
 import type { SpillFile, SpillFolder } from '../../../base/memory/index.js';
+import { putVarint } from '../../../base/util/bytes/varint.js';
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
-import { putVarint } from '../../../base/wire/varint.js';
 import { BackendError } from '../../storage/backend/index.js';
 import type { PlannedRow, RowChunk } from './chunk.js';
 import { STRIDE } from './chunk.js';

@@ -6,14 +6,14 @@ export interface RoundTrip {
   readonly lowMs: number;
 }
 
-/** A link as one of its ends has measured it. Keel 0.7.0 sends none of the optional fields. */
+/** A link as one of its ends has measured it. */
 export interface MeasuredLink extends RoundTrip {
   /** The decimal ID of the other end. */
   readonly id: string;
   /** The mean delay that this end's own queue may have caused. `lowMs` leaves it out already. */
-  readonly queueMs?: number;
+  readonly queueMs: number;
   /** The shortest ping of this end. It rises only when the link has been much slower for a day. */
-  readonly baselineMs?: number;
+  readonly baselineMs: number;
 }
 
 /** Response to the peer request `measure-links`. */
@@ -22,13 +22,17 @@ export interface LinkReport {
   readonly mayLead: boolean;
   /** Whether the members exchange so much data that a leader could fill a thin uplink with it. */
   readonly sendsBulk: boolean;
-  /** The time in which the member would sync a vote, or Infinity. Keel before 0.12.0 does not report it. */
-  readonly voteMs?: number;
+  /** The time in which the member would sync a vote, or Infinity. */
+  readonly voteMs: number;
   /** The links to the voters that answered. */
   readonly links: readonly MeasuredLink[];
 }
 
 export function isLinkReport(body: unknown): body is LinkReport {
-  const { links } = (body ?? {}) as LinkReport;
-  return Array.isArray(links) && links.every((link) => Number.isFinite(link?.highMs) && Number.isFinite(link.lowMs));
+  const { links, voteMs } = (body ?? {}) as LinkReport;
+  return (
+    typeof voteMs === 'number' &&
+    Array.isArray(links) &&
+    links.every((link) => Number.isFinite(link?.highMs) && Number.isFinite(link.lowMs))
+  );
 }

@@ -43,8 +43,6 @@ export interface ListReport {
 }
 
 export interface RejoinState {
-  /** The member would take part in founding the cluster. Keel 0.3.0 reads this field, and later releases read `volume`. */
-  readonly isFresh: boolean;
   /** The ID of the member's empty volume, if it would take part in founding the cluster. */
   readonly volume?: string;
   /** A digest of the --restore-* flags, if the member is empty and has them. */

@@ -83,7 +83,7 @@ export class Peers {
     const start = env.clock.now();
     this.#askedAt = start;
     hub.request(id, 'backup', status(), REQUEST_TIMEOUT_MS, (err, body) => {
-      // An etcd, a Keel before 0.3.0 and a member without --backup-url do not know the request. None of them has keys.
+      // An etcd and a member without --backup-url do not know the request. Neither has keys.
       if (err?.code === 'ERR_UNKNOWN_REQUEST') encryption.heard(id, []);
       if (err === null && typeof body === 'object' && body !== null) {
         const { wall, destination } = body as Status;

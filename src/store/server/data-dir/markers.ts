@@ -40,7 +40,7 @@ export function lockDataDir(disk: Disk, folders: Folders): Unlock {
   }
 }
 
-/** Locks the folder of --wal-dir or of an import, with the same lock file as Keel 0.3.0. @returns null if another process holds it */
+/** Locks the folder of --wal-dir or of an import. @returns null if another process holds it */
 export function lockFolder(disk: Disk, dir: string): Unlock | null {
   disk.mkdirp(`${dir}/lock`);
   return disk.lock(`${dir}/lock/LOCK`, 'exclusive');
@@ -54,7 +54,7 @@ function inUse(flag: string): BackendError {
 /** Texts that take the place of etcd's database. etcd cannot open such a file and exits, instead of serving an empty store. */
 const MARKERS = {
   own: 'This is a data directory of Keel. Keep this file: it stops etcd from starting here.\n',
-  // Keel 0.3.0 recognizes an imported directory by exactly this text.
+  // An imported directory is recognized by exactly this text.
   imported:
     'Keel has imported this data directory (--import-etcd-data). Keep this file: it stops etcd from starting here.\n',
 };

@@ -21,7 +21,7 @@ export const lockFile = (dataDir: string): string => `${dataDir}/member/lock`;
 
 export const backupHistoryFile = (dataDir: string): string => `${dataDir}/member/backup.history`;
 
-/** The state is in a separate file, because Keel 0.3.0 rejects further fields in backup.history. */
+/** The state of the backup is stored beside backup.history, which holds only the history. */
 export const backupStateFile = (dataDir: string): string => `${dataDir}/member/backup.state`;
 
 /** The folder of etcd's database. In Keel's own directory it holds the marker that keeps etcd out. */

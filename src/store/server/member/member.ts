@@ -418,11 +418,6 @@ export class Member implements MemberApi, MemberEvents {
     return readMemberMetrics(this.inside, this.#services.counting);
   }
 
-  /** @deprecated Former name of `metrics`. */
-  figures(): MemberMetrics {
-    return this.metrics();
-  }
-
   alarm(req: AlarmArgs, ctx: CallContext, done: Completion<AlarmMember[]>): void {
     const propose = (): void =>
       this.#proposer.propose(InternalKind.ALARM, AlarmRequest.encode(req as never), done, ctx);

@@ -88,7 +88,7 @@ export class Inspector {
   report(): Report {
     const { raft, config, hub } = this.#parts;
     if (!config.autoRejoin) return {};
-    const rejoin = { isFresh: false, founders: this.#founders, term: raft.term, isLeader: raft.isLeader };
+    const rejoin = { founders: this.#founders, term: raft.term, isLeader: raft.isLeader };
     if (this.#file === null) return { rejoin };
     const connected = hub.metrics().flatMap(({ id, active }) => (active ? [hex(id)] : []));
     const list = {

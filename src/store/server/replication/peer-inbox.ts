@@ -21,7 +21,7 @@ export interface PeerInboxParts {
   readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
   readonly removal: { refused(by: bigint): void };
   readonly questions: Pick<PeerHandlers, 'onRequest'>;
-  readonly ticker: { heartbeat(): void; appended(): void; hurry(): void };
+  readonly ticker: { heartbeat(): void; hurry(): void };
   readonly linkWatch: { heartbeatAnswered(from: bigint): void };
   readonly wake: () => void;
   /** A member that is behind in syncing or applying drops further entries while it has more bytes of entries than this in memory. */
@@ -43,7 +43,6 @@ export class PeerInbox implements PeerHandlers {
     const tellsNothingNew = messages.every((message) => this.#isLateResponse(message));
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) ticker.heartbeat();
-      else if (message.kind === MessageKind.App) ticker.appended();
       else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
       if (!this.#hasNoRoomFor(message)) this.#step(message);
       if (raft.lostEntries.lostIndex > 0 && !raft.lostEntries.withholdsVote) return this.#stopForRepair();

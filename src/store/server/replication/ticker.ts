@@ -55,12 +55,6 @@ export class Ticker {
     if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs / 2) this.#tick(now);
   }
 
-  /** Called before raft sees a leader's entries, which a busy leader of 0.5.0 sends in the place of heartbeats. */
-  appended(): void {
-    const now = this.#env.clock.now();
-    if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs) this.#tick(now);
-  }
-
   /** Called when the leader has changed or may be gone: ticks every interval again. */
   hurry(): void {
     if (this.#sleep === 1) return;

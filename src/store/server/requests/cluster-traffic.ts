@@ -6,9 +6,6 @@ import type { Membership } from '../state/membership.js';
 /** Timeout of a request to another member, ms. It is shorter than the timeouts of keelctl and the web UI. */
 const REQUEST_TIMEOUT_MS = 3000;
 
-/** Requests to other members, with the first release that answers each. */
-const SINCE = { traffic: '0.4.0', limit: '0.5.0' };
-
 /**
  * Asks all members for `keelctl top` and `keelctl limit`. It needs neither a leader nor the log, since it is wanted most when the
  * cluster is in trouble.
@@ -41,7 +38,7 @@ export class ClusterTraffic implements TrafficApi {
     else reply(null, ownReport());
   }
 
-  #askAll<K extends keyof typeof SINCE>(
+  #askAll<K extends 'traffic' | 'limit'>(
     kind: K,
     question: RequestOf<K>,
     ownReport: () => Buffer,
@@ -59,15 +56,15 @@ export class ClusterTraffic implements TrafficApi {
       }
       this.#hub.request(id, kind, question, REQUEST_TIMEOUT_MS, (err, body: unknown) => {
         if (body instanceof Uint8Array) add({ id, name, report: Buffer.from(body), error: '' });
-        else add({ id, name, report: null, error: this.#whyNot(id, kind, err?.code) });
+        else add({ id, name, report: null, error: this.#whyNot(id, err?.code) });
       });
     }
     this.#hub.flush();
   }
 
-  #whyNot(id: bigint, kind: keyof typeof SINCE, code: string | undefined): string {
+  #whyNot(id: bigint, code: string | undefined): string {
     if (code !== 'ERR_UNKNOWN_REQUEST' || this.#hub.activeSince(id) < 0) return 'it does not respond';
     if (this.#hub.runsEtcd(id)) return 'it runs etcd';
-    return this.#hub.isEtcd(id) ? 'it is reached through an HTTP proxy' : `it runs a Keel before ${SINCE[kind]}`;
+    return this.#hub.isEtcd(id) ? 'it is reached through an HTTP proxy' : 'it does not know the request';
   }
 }

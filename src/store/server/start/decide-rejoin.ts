@@ -162,9 +162,7 @@ function isUnused(
   // Never take an ID that a leader made for an earlier process. The low half of such an ID is that process's nonce.
   if (rejoinIdsOf(own.peerUrls, Number(BigInt(`0x${own.id}`) & 0xffff_ffffn)).includes(own.id)) return false;
   const wasAdded = own.name === '' && own.id !== hex(foundingId);
-  // Of the members that have a log, only a founder that runs Keel 0.3.0 calls itself fresh.
-  const foundsLikeEtcd = ({ response }: RespondingPeer): boolean =>
-    response.rejoin === undefined || (response.rejoin.isFresh && response.members.length > 0);
+  const foundsLikeEtcd = ({ response }: RespondingPeer): boolean => response.rejoin === undefined;
   if (!wasAdded && !answered.some(foundsLikeEtcd)) return false;
   if (answered.some((peer) => (peer.own ?? own).id !== own.id)) return false;
   const witnesses = members.filter((member) => member !== own && !(wasAdded && member.name === ''));

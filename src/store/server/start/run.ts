@@ -271,7 +271,7 @@ class Start {
     if (unchecked.length === 0) return;
     this.#download += `, not compared with ${unchecked.length} of ${facts.discovery.peers.length} peers`;
     this.#log.warn(
-      'the restored data was not compared with what some peers see, because they cannot read --restore-from or run Keel 0.7.0 or older; ' +
+      'the restored data was not compared with what some peers see, because they cannot read --restore-from; ' +
         'check that its revision is the one that you want',
       { 'remote-peer-urls': unchecked.flatMap(({ urls }) => urls), source: this.#download },
     );

@@ -65,7 +65,7 @@ export class SourceViewer {
 }
 
 /**
- * Asks all peers what they see. A peer that cannot read the source has no view, and neither has a member of Keel 0.7.0.
+ * Asks all peers what they see. A peer that cannot read the source has no view.
  * @returns null if a peer has not answered
  */
 export function* askForViews(env: Env, peers: readonly Peer[]): Task<PeerView[] | null> {

@@ -187,7 +187,6 @@ export class Survey implements WaitingHandlers {
     const volume = offeredVolume(this.discovery());
     const restore = restoreDigest(this.#flags);
     const rejoin = {
-      isFresh: volume !== null,
       term: 0,
       isLeader: false,
       ...(volume !== null && { volume }),

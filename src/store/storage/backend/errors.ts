@@ -1,3 +1,5 @@
+import { messageOf } from '../../../base/util/thrown.js';
+
 /**
  * Errors of a backend. Codes are stable, messages are not.
  *
@@ -40,7 +42,7 @@ export class BackendError extends Error {
   /** Wraps an error of the disk or the store; a BackendError stays as it is. */
   static from(err: unknown, doing: string): BackendError {
     if (err instanceof BackendError) return err;
-    const message = err instanceof Error ? err.message : String(err);
+    const message = messageOf(err);
     const code = CODES.get((err as { code?: unknown } | null)?.code) ?? 'ERR_IO';
     return new BackendError(code, `${doing}: ${message}`, err);
   }

@@ -1,3 +1,5 @@
+import { messageOf } from '../../../base/util/thrown.js';
+
 /**
  * Errors of reading and writing a file. Codes are stable; messages are bbolt's own where it has one, since etcdutl
  * prints them.
@@ -21,6 +23,6 @@ export class BboltError extends Error {
   /** Wraps an error of the store; a BboltError stays as it is. */
   static from(err: unknown): BboltError {
     if (err instanceof BboltError) return err;
-    return new BboltError('ERR_IO', err instanceof Error ? err.message : String(err), err);
+    return new BboltError('ERR_IO', messageOf(err), err);
   }
 }

@@ -1,3 +1,5 @@
+import { messageOf } from '../../../base/util/thrown.js';
+
 /**
  * Errors of sending and receiving a snapshot. Codes are stable, messages are not.
  *
@@ -21,6 +23,6 @@ export class SnapshotError extends Error {
   /** Wraps an error of the store; a SnapshotError stays as it is. */
   static from(err: unknown): SnapshotError {
     if (err instanceof SnapshotError) return err;
-    return new SnapshotError('ERR_IO', `snapshot: ${err instanceof Error ? err.message : String(err)}`, err);
+    return new SnapshotError('ERR_IO', `snapshot: ${messageOf(err)}`, err);
   }
 }

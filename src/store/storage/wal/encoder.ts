@@ -1,8 +1,8 @@
 import { assert } from '../../../base/util/assert.js';
 import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { putVarint, varintBytes } from '../../../base/util/bytes/varint.js';
 import type { HardState } from '../../../base/wire/index.js';
 import { HardState as HardStateCodec, WalRecordType } from '../../../base/wire/index.js';
-import { putVarint, varintBytes } from '../../../base/wire/varint.js';
 import { OVERHEAD_BYTES_MAX, paddingOf, TAG_CRC, TAG_DATA, TAG_TYPE, topByteOf, WORD_BYTES } from './format.js';
 
 /** Data of at least this size is written without a copy; shorter data is cheaper to copy beside its header. */

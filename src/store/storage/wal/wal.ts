@@ -3,6 +3,7 @@ import { assert } from '../../../base/util/assert.js';
 import { diskTimes } from '../../../base/util/collections/histogram.js';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
 import type { Disk, DiskFile, IoCallback, Unpin } from '../../../base/util/interfaces/env.js';
+import { messageOf } from '../../../base/util/thrown.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../base/wire/index.js';
 import { EMPTY, entryWire, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../../base/wire/index.js';
 import type { Tail } from './create.js';
@@ -495,7 +496,7 @@ export class Wal {
 
   #fail(err: unknown): void {
     if (this.#failed !== null) return;
-    const message = err instanceof Error ? err.message : String(err);
+    const message = messageOf(err);
     this.#failed = new WalError('ERR_WAL_IO', message, this.#file.path, -1, err);
   }
 

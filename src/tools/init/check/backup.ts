@@ -45,12 +45,12 @@ function troubleOf({ members, isBackupLate }: Observations): Finding[] {
 function settingsOf(member: Observation, backup: Backup | undefined): Finding[] {
   const { name, metrics } = member;
   if (metrics instanceof Error) return [unknown(`The backup settings of ${name} were not seen.`)];
-  const backsUp = samplesOf(member, 'keel_backup_revision').length > 0;
-  if (backup === undefined)
-    return backsUp ? [failed(`${name} has a backup that the directory lacks. Name it with --backup-url.`)] : [];
-  if (!backsUp) return [failed(`${name} runs without backup-url. Add it to its keel.yaml, and restart it.`)];
   const [info] = samplesOf(member, INFO);
-  if (info === undefined) return [unknown(`${name} does not report its backup's URL and key. That needs Keel 0.7.0.`)];
+  if (backup === undefined)
+    return info !== undefined
+      ? [failed(`${name} has a backup that the directory lacks. Name it with --backup-url.`)]
+      : [];
+  if (info === undefined) return [failed(`${name} runs without backup-url. Add it to its keel.yaml, and restart it.`)];
   const { url = '', key_suffixes: suffixes = '' } = info.labels;
   if (url.replace(/\/+$/, '') !== backup.url.replace(/\/+$/, ''))
     return [failed(`${name} backs up to ${url}, and the directory has ${backup.url}.`)];
@@ -72,7 +72,7 @@ async function readNewest(
   if (header === undefined)
     return unknown('No member serves, so the backup cannot be compared with the cluster. Use "keelutl backup verify".');
   const reported = members.flatMap((member) => samplesOf(member, INFO)).map(({ labels }) => labels.history);
-  // Members before 0.7.0 do not report their history, whose name has the cluster's ID.
+  // Without the metrics of any member, the history is found by the cluster's ID in its name.
   const isOurs = (name: string): boolean =>
     reported.length > 0 ? reported.includes(name) : name.includes(`-${hex(header.clusterId)}-`);
   return withEnv(async (env) => {

@@ -1,5 +1,4 @@
 import type { CheckRestartResponse } from '../../../base/wire/index.js';
-import { GrpcCode, KeelError } from '../../../client/index.js';
 import type { Folder } from '../folder.js';
 import type { Finding } from './finding.js';
 import { failed, orOk, unknown } from './finding.js';
@@ -15,7 +14,7 @@ export async function checkRestarts(folder: Folder, observed: readonly Observati
         return unknown(`${name} does not serve, so it was not asked whether it could restart.`);
       return askAboutRestart(url, folder).then(
         (response) => problemsOf(name, response, serving),
-        (err: Error) => unknown(`${name} has not said whether it could restart: ${reasonOf(err)}`),
+        (err: Error) => unknown(`${name} has not said whether it could restart: ${err.message}`),
       );
     }),
   );
@@ -40,8 +39,4 @@ function problemsOf(name: string, response: CheckRestartResponse, serving: reado
   if (untried.length > 0)
     problems.push(unknown(`${name} has new settings that only a restart can try: ${untried.join(', ')}.`));
   return problems;
-}
-
-function reasonOf(err: Error): string {
-  return err instanceof KeelError && err.grpcCode === GrpcCode.UNIMPLEMENTED ? 'that needs Keel 0.8.0.' : err.message;
 }

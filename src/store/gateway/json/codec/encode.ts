@@ -61,16 +61,3 @@ function one(f: JsonField, value: unknown): string {
       return `"${value}"`;
   }
 }
-
-const HTML: Readonly<Record<string, string>> = {
-  '<': '\\u003c',
-  '>': '\\u003e',
-  '&': '\\u0026',
-  '\u2028': '\\u2028',
-  '\u2029': '\\u2029',
-};
-
-/** Escapes JSON like Go's encoding/json, so that it is safe within HTML. */
-export function escapeHtml(json: string): string {
-  return json.replace(/[<>&\u2028\u2029]/g, (c) => HTML[c] as string);
-}

@@ -109,7 +109,7 @@ export function countdownOf(name: string): number | null {
   return digits === undefined ? null : Number(digits);
 }
 
-/** Keel 0.4.0 has a single heartbeat object, which it overwrites. */
+/** A backup that Keel 0.4.0 has written has a single heartbeat object, which was overwritten. */
 export function singleHeartbeatName(history: string): string {
   return `${historyFolder(history)}pulse`;
 }

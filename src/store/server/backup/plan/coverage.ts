@@ -1,7 +1,7 @@
 import type { BackupFile, HistoryMark } from '../layout/layout.js';
 import { markOf } from '../layout/layout.js';
 
-/** A state that can be restored. It has no lower bound for its time, because Keel 0.3.0 does not send that bound. */
+/** A state that can be restored. Members do not send each other the lower bound of its time. */
 export type SafeMark = Omit<HistoryMark, 'earliest'>;
 
 /**
@@ -66,7 +66,7 @@ export function afterLoss({ shipped, isResumed }: Coverage, end: BackupFile | nu
   return { ...startingAt(shipped, { isResumed }), checked: end && markOf(end) };
 }
 
-/** The coverage in the form that the leader sends to its followers, which may run Keel 0.3.0. */
+/** The coverage in the form that the leader sends to its followers. */
 export interface Progress {
   readonly shipped: number;
   readonly isResumed: boolean;

@@ -27,7 +27,10 @@ interface Heartbeats {
   readonly objects: readonly StoredObject[];
   /** The countdown of the newest heartbeat. */
   readonly countdown: number;
-  /** Modification time of the single heartbeat object that Keel 0.4.0 overwrites; null if the history lacks that object. */
+  /**
+   * Modification time of the single heartbeat object that Keel 0.4.0 overwrites; null if the history lacks it.
+   * It keeps a copy from writing to the backup of a running 0.4.0.
+   */
   readonly singleAt: number | null;
 }
 

@@ -75,13 +75,13 @@ export function linkBetween(a: Voter, b: Voter): Link | null {
   const ends = [...seenBy(a, b), ...seenBy(b, a)];
   if (ends.length === 0) return UNKNOWN;
   if (!ends.every((end) => end !== undefined)) return null;
-  const queueMs = Math.max(...ends.map((end) => end.queueMs ?? 0));
+  const queueMs = Math.max(...ends.map((end) => end.queueMs));
   // The leader's responses to a follower's probes wait in its queue too, which only the leader's end has left out.
   const lowOf = (end: MeasuredLink): number => (end.queueMs ? end.lowMs : end.lowMs - queueMs);
   return {
     lowMs: Math.max(0, ...ends.map(lowOf)),
     queueMs,
-    baselineMs: Math.min(...ends.map((end) => end.baselineMs ?? UNKNOWN.baselineMs)),
+    baselineMs: Math.min(...ends.map((end) => end.baselineMs)),
     highMs: Math.max(...ends.map(({ highMs }) => highMs)),
   };
 }
@@ -115,12 +115,12 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
 
 /**
  * Whether a successor would get the votes of a quorum before its election times out. Each vote, and also its own, is synced to a log first.
- * A leader that gave way without that would leave the cluster without a leader for seconds, or with older members for good.
+ * A leader that gave way without that would leave the cluster without a leader for seconds, or beside an etcd for good.
  */
 export function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
-  // An etcd or an older Keel reports no time. It counts if it has caught up.
+  // An etcd reports no time. It counts if it has caught up.
   const syncsInTime = ({ report, match }: Voter): boolean =>
-    report?.voteMs === undefined ? match >= caughtUpIndex : report.voteMs <= limitMs;
+    report === null ? match >= caughtUpIndex : report.voteMs <= limitMs;
   const isNear = (voter: Voter): boolean =>
     voter === successor || (linkBetween(successor, voter)?.lowMs ?? Number.POSITIVE_INFINITY) <= limitMs;
   const votes = voters.filter((voter) => syncsInTime(voter) && isNear(voter));
@@ -147,7 +147,7 @@ function harmsMost(leader: Voter, successor: Voter, voters: readonly Voter[]): b
 
 /** Whether the leader's own queue explains all of a noticeable delay. One more follower would then slow all others. */
 function mayFillUplink(leader: Voter): boolean {
-  return (leader.report?.links ?? []).some(({ highMs, queueMs = 0 }) => highMs > MARGIN_MS && queueMs >= highMs);
+  return (leader.report?.links ?? []).some(({ highMs, queueMs }) => highMs > MARGIN_MS && queueMs >= highMs);
 }
 
 /** Finds the best successor that would clearly serve better than the leader, if there is one. */

@@ -220,11 +220,8 @@ export class Placement {
   #passesLargePackets(id: bigint): Task<boolean> {
     const { hub, config } = this.#parts;
     const request = { padding: new Uint8Array(ECHO_BYTES) };
-    // Keel 0.7.0 does not know the request, but its refusal shows that the request has arrived.
     return wait((done) =>
-      hub.request(id, 'echo', request, requestTimeoutMs(config), (err) =>
-        done(null, err === null || err.code === 'ERR_UNKNOWN_REQUEST'),
-      ),
+      hub.request(id, 'echo', request, requestTimeoutMs(config), (err) => done(null, err === null)),
     );
   }
 

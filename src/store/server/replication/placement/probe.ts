@@ -35,7 +35,7 @@ export function* probeLink(
     const peerBusy = yield* wait<unknown>((done) =>
       hub.request(id, 'probe', {}, end - start, (err, busy) => done(null, err?.code ?? busy)),
     );
-    // The link to an etcd or an older Keel works, but its speed is unknown.
+    // The link to an etcd works, but its speed is unknown.
     if (peerBusy === 'ERR_UNKNOWN_REQUEST' && hub.activeSince(id) >= 0) return { lowMs: 0, highMs: forMs, queueMs };
     if (typeof peerBusy !== 'number') {
       if (samples.length > 0) samples.push({ lowMs: 0, highMs: end - start, queueMs });

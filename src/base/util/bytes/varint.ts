@@ -1,4 +1,4 @@
-/** Varints that are written from the front, for numbers from 0 to below 2^53. Messages are written by writer.ts. */
+/** Varints that are written from the front, for numbers from 0 to below 2^53. Messages are written by src/base/wire/writer.ts. */
 
 export function varintBytes(n: number): number {
   if (n < 0x80) return 1;
@@ -19,4 +19,11 @@ export function putVarint(buf: Buffer, offset: number, n: number): number {
   }
   buf[at] = rest;
   return at + 1;
+}
+
+export function varints(...numbers: number[]): Buffer {
+  const bytes = Buffer.alloc(numbers.reduce((sum, n) => sum + varintBytes(n), 0));
+  let at = 0;
+  for (const n of numbers) at = putVarint(bytes, at, n);
+  return bytes;
 }

@@ -1,4 +1,4 @@
-/** Texts for the log about what a program's callback threw, which need not be an Error. */
+/** Texts about a thrown value, which need not be an Error. */
 import { inspect } from 'node:util';
 
 export function messageOf(thrown: unknown): string {
