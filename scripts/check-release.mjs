@@ -28,7 +28,7 @@ if (unknown !== undefined) {
   process.exit(2);
 }
 
-if (!existsSync(join(root, '.git'))) fail('the release check needs a git clone, since it builds the earlier releases');
+if (!existsSync(join(root, '.git'))) fail('the release check needs a git clone, since it builds the previous release');
 
 // The parts find their programs and their Node as the steps of .ci/run do.
 const ownTools = join(root, '.tools');

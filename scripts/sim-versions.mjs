@@ -1,5 +1,5 @@
 /**
- * `npm run sim:versions -- --node PATH [--seeds 30] [--from 1]`: runs the same seeds under this Node and under another
+ * `npm run sim -- versions --node PATH [--seeds 30] [--from 1]`: runs the same seeds under this Node and under another
  * one, both at once, and compares the trace hashes. PATH may also come from KEEL_SIM_NODE. With `--install 22` instead
  * of a path that version is taken from the npm package `node` into a temporary folder.
  */

@@ -1,6 +1,6 @@
 /**
- * `npm run sim` and `npm run sim:mutants`: builds what is missing, then runs the simulator with the arguments.
- * `npm run sim:versions`: the same seeds under this Node and another one.
+ * `npm run sim` and `npm run sim -- mutants`: builds what is missing, then runs the simulator with the arguments.
+ * `npm run sim -- versions`: the same seeds under this Node and another one.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';

@@ -45,7 +45,7 @@ delete env.NODE_EXTRA_CA_CERTS;
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-test-'));
 env.KEEL_TEST_SUMMARY = join(folder, 'summary.json');
-// With Node's compile cache, Keel's programs start a third faster. test:all and test:package start them as users do.
+// With Node's compile cache, Keel's programs start a third faster. test:all and the suite `package` start them as users do.
 if (tier !== undefined) env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
 const options = [`--reporter=${join(root, 'scripts', 'summary-reporter.mjs')}`];
 if (tier !== undefined) options.push(`--tagsFilter=${tier === 'quick' ? '!' : ''}extended`);

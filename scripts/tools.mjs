@@ -23,6 +23,10 @@ const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 
 /** The release whose API Keel serves. */
 const KUBERNETES = JSON.parse(readFileSync(join(root, 'scripts', 'generate', 'kubernetes.json'), 'utf8'));
+/** The commit of the release before this one, which is the first commit in the manual's table of versions. */
+const PREVIOUS_COMMIT = /^\| [\d.]+ \| ([0-9a-f]{8}) /m.exec(
+  readFileSync(join(root, 'docs/store/versions.md'), 'utf8'),
+)[1];
 const CONTROL_PLANE = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const NODE_PROGRAMS = ['kubeadm', 'kubelet', 'kube-proxy'];
 /** The corpus of keel/sim is written with these. */
@@ -74,24 +78,12 @@ const TOOLS = {
   'service-libraries': { version: SERVICE_LIBRARIES.join(' '), install: installLibraries },
   'croner-oldest': { version: 'croner@10.0.0', install: installLibraries },
   jest: { version: 'jest@30.5.2', install: installLibraries },
-  'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
-  'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
-  'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
-  'keel-0.4.0': { version: 'd93d166d', install: buildRelease },
-  'keel-0.5.0': { version: 'a03e6703', install: buildRelease },
-  'keel-0.6.0': { version: '517eb349', install: buildRelease },
-  'keel-0.7.0': { version: '4e5f01b8', install: buildRelease },
-  'keel-0.8.0': { version: '478d8138', install: buildRelease },
-  'keel-0.9.0': { version: '44ad0991', install: buildRelease },
-  'keel-0.10.0': { version: '2965f53a', install: buildRelease },
-  'keel-0.11.0': { version: 'e7c8cc20', install: buildRelease },
-  'keel-0.12.0': { version: '3bc6d55a', install: buildRelease },
+  'keel-previous': { version: PREVIOUS_COMMIT, install: buildRelease },
   chromium: { version: 'system', install: fromSystem('chromium', ['chromium']) },
   cc: { version: 'system', install: fromSystem('cc', ['gcc', 'libc6-dev']) },
   ip: { version: 'system', install: fromSystem('ip', ['iproute2']) },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-node': { version: KUBERNETES.version, install: buildNodePrograms, isOptional: true },
-  'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
   'node-musl': { version: '24.19.0', install: unpackMuslNode, isOptional: true },
   stryker: { version: '9.6.1', install: installStryker, isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
@@ -124,7 +116,7 @@ if (unknown !== undefined) {
 const system = args.includes('--system') ? attempt('system packages', () => aptInstall(SYSTEM_PACKAGES)) : undefined;
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
 const wanted = named.length > 0 ? named : usual;
-// Go's builds, the builds of Keel's releases and the downloads run side by side, so that no core waits for the network.
+// Go's builds, the build of Keel's previous release and the downloads run side by side, so that no core waits for the network.
 const goBuilds = [buildEtcd, buildKubectl, buildControlPlane, buildNodePrograms, buildBenchmark];
 const ofGo = wanted.filter((name) => goBuilds.includes(TOOLS[name].install));
 const releases = wanted.filter((name) => TOOLS[name].install === buildRelease);
@@ -262,7 +254,7 @@ function installStryker(dir, version) {
   return run(...npmCommand(['install', ...flags, ...packages, `vitest@${devDependencies.vitest}`]));
 }
 
-/** Builds an earlier release of Keel from its commit. */
+/** Builds a release of Keel from its commit. */
 async function buildRelease(dir, commit) {
   mkdirSync(join(dir, 'bin'), { recursive: true });
   await run('git', ['archive', '--output', join(dir, 'source.tar'), commit], root);

@@ -55,7 +55,7 @@ const SHORT_FORMS = [
     name: 'package',
     about: 'the package on the oldest and the newest Node',
     tools: 'node-20.0 node-26',
-    steps: ['npm run test:package -- --nodes 20.0,26'],
+    steps: ['npm run suite -- package --nodes 20.0,26'],
   },
 ];
 
@@ -67,8 +67,8 @@ const SUITES = [
     tools: 'kubectl node-20.0 node-22 node-26 bun deno jest yarn',
     steps: [
       'PATH="$KEEL_TOOLS/node-20/bin:$PATH" npm test -- --quick test/client/ test/kube/kit/ test/testing/',
-      'npm run test:package -- --nodes 20,20.0,22,24,26 --bun --deno --jest --yarn --tutorial',
-      'npm run test:package -- --git',
+      'npm run suite -- package --nodes 20,20.0,22,24,26 --bun --deno --jest --yarn --tutorial',
+      'npm run suite -- package --git',
       suite('system'),
     ],
   },
@@ -80,7 +80,7 @@ const SUITES = [
   {
     name: 'mutants',
     about: 'the fault tests and keel/sim find their known bugs',
-    steps: ['npm run sim:mutants', suite('planted'), suite('user-programs')],
+    steps: ['npm run sim -- mutants', suite('planted'), suite('user-programs')],
   },
   {
     name: 'gate-bugs',
@@ -90,15 +90,19 @@ const SUITES = [
   },
   {
     name: 'corpus',
-    about: 'keel/sim tests ordinary services on Node 20 and 24, beside its earlier releases',
-    tools: 'service-libraries node-26 keel-0.9.0 keel-0.10.0',
+    about: 'keel/sim tests ordinary services on Node 20 and 24',
+    tools: 'service-libraries node-26',
     steps: [
       ...['20', '26'].map((node) => `PATH="$KEEL_TOOLS/node-${node}/bin:$PATH" ${testAll('test/sim/user/')}`),
       suite('sim-corpus'),
       `PATH="$KEEL_TOOLS/node-20/bin:$PATH" ${suite('sim-corpus')}`,
-      suite('sim-corpus --release 0.9.0 --runs 100'),
-      suite('sim-corpus --release 0.10.0 --runs 100'),
     ],
+  },
+  {
+    name: 'freeze',
+    about: 'the previous release writes a fixture of its stored data',
+    tools: 'etcd-3.5 keel-previous',
+    steps: [suite('freeze --out "$(mktemp -d)"')],
   },
   { name: 'kill', about: '100 cycles of kill -9', steps: [suite('kill')] },
   {
@@ -218,19 +222,13 @@ const SUITES = [
   {
     name: 'kubelets',
     about: 'real kubelets join keel kube',
-    tools: `${KUBELETS} kubernetes-1.34 keel-0.2.0 docker-registry`,
-    steps: [
-      testAll(
-        'test/kube/real-nodes.long.test.ts',
-        'test/kube/older-nodes.long.test.ts',
-        'test/kube/kubelet-record.long.test.ts',
-      ),
-    ],
+    tools: `${KUBELETS} docker-registry`,
+    steps: [testAll('test/kube/real-nodes.long.test.ts', 'test/kube/kubelet-record.long.test.ts')],
   },
   {
     name: 'chart',
     about: 'the image, the manifests and the Helm chart on real kubelets',
-    tools: `${KUBELETS} helm seaweedfs docker-registry etcd-3.5 etcd-3.7 keel-0.6.0 keel-0.7.0`,
+    tools: `${KUBELETS} helm seaweedfs docker-registry etcd-3.5 etcd-3.7 keel-previous`,
     programs: ['buildah'],
     steps: [
       testAll(

@@ -209,17 +209,17 @@ describe('keel cluster', needsSystem('linux'), () => {
   });
 
   test(
-    'a running cluster of 0.8.0 gets no command that it would misread, and its folder takes faults',
-    needs('keel-0.8.0'),
+    'a running cluster of the previous release takes commands, and its folder takes faults',
+    needs('keel-previous'),
     async () => {
       await using cluster = await LocalCluster.of(['a', 'b']);
-      const old = spawn(process.execPath, [findProgram('keel-0.8.0')!, 'cluster', 'up'], {
+      const old = spawn(process.execPath, [findProgram('keel-previous')!, 'cluster', 'up'], {
         cwd: cluster.dir,
         stdio: 'ignore',
       });
       const exited = once(old, 'exit');
       await expect.poll(async () => (await cluster.run('status')).text).toMatch(/^leader .* lag 0/);
-      for (const line of ['stop a', 'pause a']) expect(await cluster.refused(line)).toContain('an earlier release');
+      await cluster.ok('restart a');
       await cluster.ok('stop');
       expect(existsSync(join(cluster.dir, 'data', 'cluster.run.json'))).toBe(false);
       await exited;

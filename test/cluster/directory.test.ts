@@ -65,14 +65,18 @@ describe('a local cluster', needsSystem('linux'), () => {
     expect(existsSync(join(oldPath, 'data', 'cluster.run.json'))).toBe(true);
   });
 
-  test('of 0.9.0 ignores commands in a copy, and can be stopped after a rename', needs('keel-0.9.0'), async () => {
-    await using cluster = await LocalCluster.of(['a']);
-    const pids = await start(cluster, findProgram('keel-0.9.0')!);
-    await expectNoEffectFromCopy(cluster, pids);
-    cluster.rename();
-    await cluster.ok('stop');
-    expect(pids.map(processState)).toEqual(['gone', 'gone']);
-  });
+  test(
+    'of the previous release ignores commands in a copy, and can be stopped after a rename',
+    needs('keel-previous'),
+    async () => {
+      await using cluster = await LocalCluster.of(['a']);
+      const pids = await start(cluster, findProgram('keel-previous')!);
+      await expectNoEffectFromCopy(cluster, pids);
+      cluster.rename();
+      await cluster.ok('stop');
+      expect(pids.map(processState)).toEqual(['gone', 'gone']);
+    },
+  );
 
   test('stops when its data is deleted, and reset fails until then', async () => {
     await using cluster = await LocalCluster.of(['a']);

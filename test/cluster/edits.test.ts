@@ -112,12 +112,12 @@ describe('a local cluster whose file was edited', needsSystem('linux'), () => {
     await expectServes(cluster);
   });
 
-  test.for(['this release', '0.11.0'])(
+  test.for(['this release', 'the previous release'])(
     'finishes a first start of %s that was interrupted, and then follows new ports',
-    needs('keel-0.11.0'),
+    needs('keel-previous'),
     async (release) => {
       await using cluster = await LocalCluster.of(['a', 'b', 'c']);
-      const program = release === '0.11.0' ? findProgram('keel-0.11.0')! : KEEL_PROGRAM;
+      const program = release === 'the previous release' ? findProgram('keel-previous')! : KEEL_PROGRAM;
       const up = spawn(process.execPath, [program, 'cluster', 'up'], { cwd: cluster.dir, stdio: 'ignore' });
       const exited = once(up, 'exit');
       const hasLog = (name: string) => existsSync(join(cluster.dir, 'data', name, 'member', 'wal'));

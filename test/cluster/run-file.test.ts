@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,10 @@ async function prepare() {
     rmSync(dir, { recursive: true, force: true });
   });
   await once(server, 'listening');
-  return { dir, run: { pid: process.pid, port: (server.address() as AddressInfo).port, token: 'running' } };
+  const { dev, ino } = statSync(dir, { bigint: true });
+  const { port } = server.address() as AddressInfo;
+  const start = { file: join(dir, 'cluster.config.json'), isDetached: false, hasLog: false };
+  return { dir, run: { pid: process.pid, port, token: 'running', ...start, directoryId: `${dev}:${ino}` } };
 }
 
 test('a run file that another start has created is read once that start has written it', async () => {
@@ -48,7 +51,7 @@ test('of two starts that find a stale run file, the second leaves the file of th
 
 test('a run file is lost when an old copy overwrites it, but not while it is restored from a current copy', async () => {
   const { dir, run } = await prepare();
-  const file = await OwnRunFile.create(dir, { ...run, file: join(dir, 'cluster.config.json') });
+  const file = await OwnRunFile.create(dir, run);
   onTestFinished(() => file.remove());
   const current = readFileSync(runFilePath(dir), 'utf8');
   const isLostWith = (text: string): boolean => {

@@ -16,12 +16,8 @@ test.each([
   expect(entries.filter((line) => !/^ *- `[^`]+`: \S/.test(line))).toEqual([]);
 });
 
-test('the internals of keel are left out of the reference, and are still exported', async () => {
-  const keel = await import('../../src/index.js');
-  const section = sections.find((text) => text.startsWith('keel\n'));
-  expect(section).toContain('function startMember(');
-  for (const name of ['asListed', 'beginRestore', 'mustBeEmpty', 'openClientSnapshot', 'restoreMember'] as const) {
-    expect(section).not.toContain(`function ${name}`);
-    expect(keel[name]).toBeTypeOf('function');
-  }
+test('the reference has each value that keel exports', async () => {
+  const section = sections.find((text) => text.startsWith('keel\n'))!;
+  const names = Object.keys(await import('../../src/index.js'));
+  expect(names.filter((name) => !new RegExp(`(class|const|function) ${name}\\b`).test(section))).toEqual([]);
 });

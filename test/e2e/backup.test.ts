@@ -9,13 +9,11 @@ import { Writers } from '../support/clients/writers.js';
 import { describeIsolated, isIsolated } from '../support/network/isolated.js';
 import { findProgram, KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl, runProgram } from '../support/programs/ctl.js';
-import { runKeelutl } from '../support/programs/utl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { ApiServer } from '../support/servers/kube-apiserver.js';
 import { sleep } from '../support/servers/member-process.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/servers/seaweedfs.js';
 import { untilPasses } from '../support/time/until.js';
-import { TESTS_ALL } from '../support/vitest/slow.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const URL = `s3://${BUCKET}/cluster`;
@@ -177,13 +175,11 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
 
 // The group above runs this file again in a network namespace, where this test need not be repeated.
 if (!isIsolated()) {
-  for (const release of TESTS_ALL ? (['keel-0.3.0', 'keel-0.4.0'] as const) : (['keel-0.3.0'] as const)) {
-    test(
-      `a rolling upgrade from ${release} leaves no gap, and the old files give the same hash as before`,
-      { ...needs(release), timeout: 400_000 },
-      () => upgradeFrom(findProgram(release)!),
-    );
-  }
+  test(
+    'a rolling upgrade from the previous release leaves no gap, and the old files give the same hash as before',
+    { ...needs('keel-previous'), timeout: 400_000 },
+    () => upgradeFrom(findProgram('keel-previous')!),
+  );
 
   async function upgradeFrom(old: string): Promise<void> {
     const { dir, url } = backupFolder();
@@ -227,27 +223,4 @@ if (!isIsolated()) {
       `revision ${after} `,
     );
   }
-
-  test('after going back to Keel 0.3.0, the backup goes on from a new snapshot, and every revision can be exported', {
-    ...needs('keel-0.3.0'),
-    timeout: 400_000,
-  }, async () => {
-    const { dir, url } = backupFolder();
-    const cluster = await Cluster.create({ kind: 'keel', size: 1, keelFlags: ['--backup-url', url] });
-    onTestFinished(() => cluster.dispose());
-    for (const [i, program] of [KEEL_PROGRAM, findProgram('keel-0.3.0')!].entries()) {
-      cluster.member('m1').process.spec.program = program;
-      await cluster.restart('m1');
-      await backedUp(cluster, i + 1);
-      await ctl(cluster, 'put', 'k', 'v');
-      await backedUp(cluster, i + 2);
-      await cluster.stop('m1');
-    }
-    const backup = async (...args: string[]) => (await runKeelutl(['backup', ...args])).out;
-    expect(await backup('list', url)).toContain('(snapshots: 2,');
-    for (const revision of [1, 2, 3]) {
-      const file = join(dir, `${revision}.db`);
-      expect(await backup('export', url, file, `--revision=${revision}`)).toContain(`revision ${revision} `);
-    }
-  });
 }

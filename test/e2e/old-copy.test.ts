@@ -44,9 +44,9 @@ async function putBack(cluster: Cluster): Promise<void> {
 const page = (cluster: Cluster, path: string) => fetch(`http://${cluster.member('m1').endpoint}${path}`);
 
 test.each<[Kind, Kind]>([
-  ['keel', 'keel-0.9.0'],
-  ['keel-0.9.0', 'keel'],
-])('%s is repaired under a leader of %s, and votes again', needs('keel-0.9.0'), async (follower, leader) => {
+  ['keel', 'keel-previous'],
+  ['keel-previous', 'keel'],
+])('%s is repaired under a leader of %s, and votes again', needs('keel-previous'), async (follower, leader) => {
   await using cluster = await Cluster.start({ kinds: [follower, leader, leader] });
   await putBack(cluster);
   await until(() => cluster.member('m1').process.log().includes('votes again'), 'the vote returns');

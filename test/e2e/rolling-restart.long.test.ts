@@ -6,11 +6,13 @@
  */
 
 import { expect, onTestFinished, test } from 'vitest';
-import { minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
+import { KEEL_VERSION, minorPlus, STORAGE_VERSION } from '../../src/base/release/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
 import { findProgram, KEEL_PROGRAM, kindUnderTest, missing } from '../support/programs/binaries.js';
+import { PREVIOUS_VERSION } from '../support/releases/versions.js';
+import { hashesAtRest } from '../support/servers/cluster/contents.js';
 import { Cluster } from '../support/servers/cluster.js';
-import { PATIENCE_MS } from '../support/time/until.js';
+import { PATIENCE_MS, until, untilPasses } from '../support/time/until.js';
 import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const kind = kindUnderTest();
@@ -23,11 +25,32 @@ test(`${kind}: a rolling restart under load`, { ...OPTIONS, ...skipFor(missing(k
   restartTwice(process.env.KEEL_TEST_UPGRADE_FROM),
 );
 
-for (const release of ['keel-0.12.0', 'keel-0.11.0'] as const) {
-  test(`a rolling upgrade from ${release} and back loses no write`, { ...OPTIONS, ...needs(release) }, () =>
-    restartTwice(findProgram(release)),
-  );
-}
+test(
+  'a rolling upgrade from the previous release and back loses no write',
+  { ...OPTIONS, ...needs('keel-previous') },
+  () => restartTwice(findProgram('keel-previous')),
+);
+
+test('members tell each other their Keel version, beside the previous release and an etcd', {
+  ...OPTIONS,
+  ...needs('keel-previous', 'etcd-3.7'),
+}, async () => {
+  await using cluster = await Cluster.start({ kinds: ['keel', 'keel', 'keel-previous', 'etcd-3.7'] });
+  const told = (version: string) => () =>
+    cluster.member('m1').process.log().includes(`"remote-keel-version":"${version}"`);
+  await until(told(KEEL_VERSION), 'the other member of this release has told its version');
+  await until(told(PREVIOUS_VERSION === '0.12.0' ? 'unknown' : PREVIOUS_VERSION), 'the previous release is connected');
+  // Without the etcd, the quorum needs all three Keels. Without a Keel of this release, it needs the etcd.
+  for (const away of ['m4', 'm2']) {
+    await cluster.stop(away);
+    for (const { name, endpoint } of cluster.members.filter(({ name }) => name !== away)) {
+      await using client = new KeelClient({ endpoints: [endpoint] });
+      await untilPasses(() => client.put(name, away));
+    }
+    await cluster.restart(away);
+  }
+  expect(await hashesAtRest(cluster)).toHaveLength(1);
+});
 
 /** @param old the program of an earlier build: the first restart upgrades its members, the second returns to it */
 async function restartTwice(old: string | undefined): Promise<void> {

@@ -6,8 +6,7 @@ import { FaultInjector } from '../../src/sim/selftest/faults/injector.js';
 import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
 import { drawFaults } from '../../src/sim/selftest/run/draw-faults.js';
 import { drawOptions } from '../../src/sim/selftest/run/draw-options.js';
-import { releasedClient } from '../client/releases/released-client.js';
-import { extended, needs } from '../support/vitest/tiers.js';
+import { extended } from '../support/vitest/tiers.js';
 import type { Scenario } from './helpers/property.js';
 import { describeHelperFinding, PROGRAM_NAMES, runScenario, searchHelpers } from './helpers/property.js';
 
@@ -78,16 +77,11 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
   test.each([
     ['L15', 'collide'],
     ['J7', 'nightly'],
-  ] as const)(
-    'keep the promise %s, which the client of 0.6.0 breaks',
-    needs('keel-0.6.0'),
-    async (promise, program) => {
-      const steps = [{ kind: 'no-quorum', at: 12_000, forMs: 25_000, who: 0 }] as const;
-      const scenario = { seed: 1, login: 'none', programs: [program], steps } as const;
-      expect((await runScenario(scenario)).violation).toBeNull();
-      expect((await runScenario(scenario, await releasedClient())).violation?.promise).toBe(promise);
-    },
-  );
+  ] as const)('keep the promise %s through a long outage', async (_, program) => {
+    const steps = [{ kind: 'no-quorum', at: 12_000, forMs: 25_000, who: 0 }] as const;
+    const scenario = { seed: 1, login: 'none', programs: [program], steps } as const;
+    expect((await runScenario(scenario)).violation).toBeNull();
+  });
 
   test('keep their promises under the faults that fast-check draws', extended, async () => {
     const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 11 });

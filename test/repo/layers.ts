@@ -83,7 +83,7 @@ const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/release', 'base/util']
 /** A member is started through index.ts and embed. The offline commands read the store's files. */
 const BELOW_PROGRAMS = [
   ...['index', 'cluster', 'client', 'base'],
-  ...['store/embed', 'store/auth', 'store/lease', 'store/mvcc', 'store/storage', 'store/raft'],
+  ...['store/embed', 'store/server/index', 'store/auth', 'store/lease', 'store/mvcc', 'store/storage', 'store/raft'],
 ];
 
 /** Folders for which lower is not enough, and all that they see outside of themselves. */
@@ -129,11 +129,11 @@ const PACKAGES: Record<string, readonly string[]> = {
   '@preact/signals': ['ui'],
   'classic-level': ['base/env', 'base/leveldb'],
   diff: ['cli', 'ui'],
-  'dns-packet': ['kube'],
+  'dns-packet': ['base/dns/message', 'kube'],
   msgpackr: ['store/peer', 'base/wire'],
   'fast-check': ['sim/user'],
   jose: ['kube'],
-  'jsonc-parser': ['cluster', 'tools/transfer'],
+  'jsonc-parser': ['base/util/text/indent-json', 'cluster', 'tools/transfer'],
   preact: ['ui'],
   uplot: ['ui'],
   'prom-client': ['store/gateway', 'kube'],
@@ -174,6 +174,8 @@ function fileOffence(from: string, target: string, typeOnly: boolean): string | 
   if (isIn(from, 'sim') && isIn(to, 'base/env') && typeOnly) return undefined;
   // The benchmark's report draws a result. Its types add no code to the page.
   if (isIn(from, 'ui/bench') && to === 'tools/bench/results/result' && typeOnly) return undefined;
+  // The page and keelctl show a value alike. This file needs nothing of Node.
+  if (isIn(from, 'ui') && to === 'base/util/text/indent-json') return undefined;
   return layerOffence(from, to) ?? limitOffence(from, to);
 }
 

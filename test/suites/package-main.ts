@@ -1,4 +1,4 @@
-/** `npm run test:package`: installs both packages as a user would, and runs the system test, the tutorial and the client's page on them. */
+/** `npm run suite -- package`: installs both packages as a user would, and runs the system test, the tutorial and the client's page on them. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { findProgram, missingProgram, REPO_ROOT } from '../support/programs/bina
 import { checkSize, checkUnderYarn } from '../support/programs/installation.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--bun] [--deno] [--jest] [--yarn] [--git] [--tutorial]
+const USAGE = `usage: npm run suite -- package [--nodes 20,22] [--bun] [--deno] [--jest] [--yarn] [--git] [--tutorial]
 
   --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
   --bun, --deno run the small package of the client on these too, from \`npm run tools\`
@@ -32,7 +32,7 @@ const flags = suiteArgs(USAGE, {
 });
 
 function fail(problem: string): never {
-  console.error(`test:package: ${problem}`);
+  console.error(`package: ${problem}`);
   process.exit(2);
 }
 
@@ -46,7 +46,7 @@ function pathOf(program: Program): string {
 }
 
 function npm(cwd: string, ...args: string[]): string {
-  const cli = process.env.npm_execpath ?? fail('start this with npm run test:package');
+  const cli = process.env.npm_execpath ?? fail('start this with npm run suite -- package');
   return execFileSync(process.execPath, [cli, ...args], {
     cwd,
     encoding: 'utf8',

@@ -1,25 +1,24 @@
 /** Tests ordinary services in keel/sim: each broken twin must be found or warned of, and each correct twin must pass without a warning. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import type * as Sim from '../../src/sim/index.js';
+import { checkUnderFaults, simulate } from '../../src/sim/index.js';
 import { earlyHeal, priceCache, queueInModule } from '../sim/support/corpus/long-running.js';
 import type { Program, Twins } from '../sim/support/corpus/parts.js';
 import { JOBS } from '../sim/support/corpus/parts.js';
 import { expressSignUp, fastifyPoints } from '../sim/support/corpus/web-services.js';
 import { archiver, mockAgent, msw, nestPayments, stub } from '../sim/support/corpus/workers.js';
-import { findProgram, REPO_ROOT } from '../support/programs/binaries.js';
+import { REPO_ROOT } from '../support/programs/binaries.js';
 import { suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run suite -- sim-corpus [--seeds N] [--runs N] [--only TEXT] [--release VERSION]
+const USAGE = `usage: npm run suite -- sim-corpus [--seeds N] [--runs N] [--only TEXT]
 
   --seeds N           searches for each bug, with the default options; default 10
   --runs N            runs of each correct twin; default 1000
   --only TEXT         only the programs whose name has this text
-  --release VERSION   runs the correct twins on 0.9.0 or 0.10.0, to show whether a false failure is new. Its failures are only printed
 `;
 
 const CORPUS: Record<string, Program> = {
@@ -38,21 +37,7 @@ const CORPUS: Record<string, Program> = {
 const POLLS = "Vitest's expect.poll and vi.waitFor";
 
 const text = { type: 'string' } as const;
-const {
-  seeds = '10',
-  runs = '1000',
-  only = '',
-  release,
-} = suiteArgs(USAGE, { seeds: text, runs: text, only: text, release: text });
-const { checkUnderFaults, simulate }: typeof Sim = await import(
-  release === undefined ? '../../src/sim/index.js' : simulatorOf(release)
-);
-
-function simulatorOf(version: string): string {
-  const keel = findProgram(`keel-${version}` as 'keel-0.10.0');
-  if (!keel) throw new Error(`that release is missing: npm run tools -- keel-${version}`);
-  return new URL('../sim/index.js', pathToFileURL(realpathSync(keel))).href;
-}
+const { seeds = '10', runs = '1000', only = '' } = suiteArgs(USAGE, { seeds: text, runs: text, only: text });
 
 const warnings: string[] = [];
 console.warn = (warning: string) =>
@@ -117,17 +102,15 @@ function passPolls(): string {
   return `FAILED: ${stdout}${stderr}`;
 }
 
-if (release === undefined && POLLS.includes(only)) console.log(`${POLLS}: ${passPolls()}`);
+if (POLLS.includes(only)) console.log(`${POLLS}: ${passPolls()}`);
 const root = mkdtempSync(join(tmpdir(), 'keel-corpus-'));
 for (const [name, program] of Object.entries(CORPUS).filter(([name]) => name.includes(only))) {
   const newTwins = () => program(mkdtempSync(join(root, 'program-')));
   const twins = newTwins();
-  if (release === '0.9.0' && twins.callsExit) continue;
   const checkBrokenTwin = twins.warning ? () => warnOfBrokenTwin(newTwins) : findBrokenTwin;
-  for (const check of release === undefined ? [passCorrectTwin, checkBrokenTwin] : [passCorrectTwin]) {
+  for (const check of [passCorrectTwin, checkBrokenTwin]) {
     const before = process.cpuUsage();
     const outcome = await check(twins).catch(({ message }: Error) => {
-      if (release !== undefined) return `${release} fails the correct twin: ${message.split('\n')[0]}`;
       process.exitCode = 1;
       return `FAILED: ${message}`;
     });

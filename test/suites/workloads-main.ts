@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Program } from '../support/programs/binaries.js';
-import { findProgram, KEEL_PROGRAM, missingProgram, RELEASES } from '../support/programs/binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram } from '../support/programs/binaries.js';
 import type { Comparison } from '../support/workloads/compare.js';
 import { compare, isOutcome } from '../support/workloads/compare.js';
 import { workloadOf } from '../support/workloads/draw.js';
@@ -18,7 +18,7 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
 
   --runs N         workloads to draw, default 100; each takes about ten seconds
   --seed N         seed of the first workload; the next has N + 1. Default: a new one
-  --beside SERVER  the other server: etcd-3.7 (the default), keel-0.3.0 or a later release, or the directory of a built Keel
+  --beside SERVER  the other server: etcd-3.7 (the default), keel-previous, or the directory of a built Keel
   --keel SERVER    the Keel under test, named in the same way. Default: this one
   --no-costs       reports outcomes only
   --verbose        prints the CPU time and memory of every step
@@ -28,7 +28,7 @@ const USAGE = `usage: npm run suite -- workloads [--runs N] [--seed N] [--beside
 The exit code is 1 if there is an outcome that is not a known failure. Costs are only reported. \`npm run tools -- NAME\` installs a server.
 `;
 
-const SERVERS: readonly string[] = ['etcd-3.7', ...RELEASES.slice(RELEASES.indexOf('keel-0.3.0'))];
+const SERVERS: readonly string[] = ['etcd-3.7', 'keel-previous'];
 
 function serverOf(name: string): Server {
   if (SERVERS.includes(name)) {
@@ -37,7 +37,7 @@ function serverOf(name: string): Server {
     return name === 'etcd-3.7' ? { name } : { name, program };
   }
   const program = resolve(join(name, 'dist', 'cli', 'keel.js'));
-  if (!existsSync(program)) throw new Error(`${name} is neither one of ${RELEASES.join(', ')} nor a built Keel`);
+  if (!existsSync(program)) throw new Error(`${name} is neither one of ${SERVERS.join(', ')} nor a built Keel`);
   return { name, program };
 }
 

@@ -4,7 +4,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, trunca
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RealDisk } from '../../../src/base/env/disk/real-disk.js';
-import { beginRestore } from '../../../src/index.js';
+import { beginRestore } from '../../../src/store/server/index.js';
 import { ctl, useMembers } from '../../store/embed/members.js';
 import { runKeelutl } from '../../support/programs/utl.js';
 

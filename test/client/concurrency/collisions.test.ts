@@ -77,16 +77,3 @@ test(
     expect(error.message).toContain('belongs to the semaphore "all/ann"');
   }),
 );
-
-test(
-  'a job behind a lock that is itself stuck, as a job of 0.6.0 can be, names the key that stops both (L15)',
-  simulated(async (world) => {
-    const warnings = collectWarnings();
-    await world.other.once('job/weekly', 1, nothing);
-    track(world.other.withLock('job', nothing));
-    await world.sleep();
-    track(world.other.once('job', 1, nothing, RERUN));
-    await world.sleep(6000);
-    expect(warnings).toContainEqual(expect.stringMatching(/the job "job" waits .* waits for the key "job\/weekly"/));
-  }),
-);

@@ -56,16 +56,16 @@ describeStores('locks and elections of the client', (kind) => {
     await mutex.lock();
     expect(await codeOf(mutex.tryLock())).toBe('ERR_LOCKED');
     expect(await codeOf(mutex.lock({ signal: AbortSignal.timeout(10) }))).toBe('ERR_CANCELED');
-    expect((await client.txn({ compare: [mutex.isHeld()], success: [Op.put('k', '')] })).succeeded).toBe(true);
+    expect((await client.txn({ compare: [mutex.guard()], success: [Op.put('k', '')] })).succeeded).toBe(true);
   });
 
-  it('isHeld refuses while the Mutex only waits', async () => {
+  it('guard refuses while the Mutex only waits', async () => {
     const client = connect();
     await new Mutex(await Session.open(client), 'waits').lock();
     const mutex = new Mutex(await Session.open(client), 'waits');
     void mutex.lock().catch(() => {});
     await expect.poll(() => mutex.key).not.toBeNull();
-    expect(() => mutex.isHeld()).toThrow('mutex: not locked');
+    expect(() => mutex.guard()).toThrow('mutex: not locked');
   });
 
   it('a second campaign of a leading Election changes its value', async () => {
@@ -172,12 +172,12 @@ describeStores('locks and elections of the client', (kind) => {
     expect(await keysOf(client, 'token/')).toEqual([]);
   });
 
-  it('withLock fires its signal when its key is deleted, fails isHeld, and rejects (L5, L6, L7)', async () => {
+  it('withLock fires its signal when its key is deleted, fails its guard, and rejects (L5, L6, L7)', async () => {
     const client = connect();
     let written: boolean | undefined;
-    const held = client.withLock('deleted', async ({ signal, isHeld }) => {
+    const held = client.withLock('deleted', async ({ signal, guard }) => {
       await Promise.all([once(signal, 'abort'), client.delete('deleted/', { prefix: true })]);
-      written = (await client.txn({ compare: [isHeld()], success: [Op.put('k', '')] })).succeeded;
+      written = (await client.txn({ compare: [guard()], success: [Op.put('k', '')] })).succeeded;
     });
     expect([await codeOf(held), written]).toEqual(['ERR_SESSION_EXPIRED', false]);
   });
@@ -238,7 +238,7 @@ describeStores('locks and elections of the client', (kind) => {
     });
   });
 
-  it('isHeld guards put, update and stm, and a conflict is still repeated (L7)', async () => {
+  it('guard() protects put, update and stm, and a conflict is still repeated (L7)', async () => {
     const client = connect();
     const numbers = client.namespace('guarded/').json<number>();
     const writes = (guard: Compare) => [
@@ -247,10 +247,10 @@ describeStores('locks and elections of the client', (kind) => {
       numbers.stm((tx) => tx.put('stm', 1), { guard }),
     ];
     const guard = await client.withLock('guard', async (lock) => {
-      await Promise.all(writes(lock.isHeld()));
-      const { prevKv } = await numbers.put('put', 2, { guard: lock.isHeld(), prevKv: true });
+      await Promise.all(writes(lock.guard()));
+      const { prevKv } = await numbers.put('put', 2, { guard: lock.guard(), prevKv: true });
       expect([`${prevKv?.key}`, prevKv?.lease === 0n]).toEqual(['put', false]);
-      return lock.isHeld();
+      return lock.guard();
     });
     await numbers.delete('stm');
     expect(new Set(await Promise.all(writes(guard).map(codeOf)))).toEqual(new Set(['ERR_GUARD_FAILED']));
@@ -330,7 +330,7 @@ describeStores('locks and elections of the client', (kind) => {
     await mutex.lock();
     expect(await codeOf(new Mutex(await Session.open(client), 'app/l').tryLock())).toBe('ERR_LOCKED');
     for (const where of [client, client.namespace('app/'), client.namespace('other/')]) {
-      expect((await where.txn({ compare: [mutex.isHeld()], success: [Op.put('k', '')] })).succeeded).toBe(true);
+      expect((await where.txn({ compare: [mutex.guard()], success: [Op.put('k', '')] })).succeeded).toBe(true);
     }
   });
 

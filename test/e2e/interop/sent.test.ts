@@ -1,4 +1,4 @@
-/** The judge of what is sent. `KEEL_TEST_JUDGED=keel-0.8.0` judges that release instead of this build. */
+/** The judge of what is sent. `KEEL_TEST_JUDGED=keel-previous` judges that release instead of this build. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';

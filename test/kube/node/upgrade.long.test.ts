@@ -70,16 +70,16 @@ function livePids(dir: string): number[] {
 }
 
 const OPTIONS = {
-  ...skipFor(process.platform === 'linux' ? missingProgram('keel-0.8.0') : 'no Linux'),
+  ...skipFor(process.platform === 'linux' ? missingProgram('keel-previous') : 'no Linux'),
   timeout: 400_000,
 };
 
 test(
-  'the upgrade from 0.8.0 restarts no simulated pod, and no process that is adopted after a kill',
+  'the upgrade from the previous release restarts no simulated pod, and no process that is adopted after a kill',
   OPTIONS,
   async () => {
     const dir = testFolder();
-    const old = await startKube(dir, findProgram('keel-0.8.0') as string);
+    const old = await startKube(dir, findProgram('keel-previous') as string);
     for (const runtime of ['sim', 'process']) {
       for (const [name, fields] of Object.entries(SPECS)) {
         const spec = { ...fields, nodeSelector: { 'node.keel/runtime': runtime } };

@@ -52,14 +52,11 @@ describe('the known bugs of the simulator', () => {
   });
 
   test('have unique names', () => {
-    const names = ALL.flatMap(({ name, alias }) => [name, ...(alias === undefined ? [] : [alias])]);
+    const names = ALL.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
   });
 
-  test('are still found under their former numbers', () => {
-    for (const number of [5, 28, 30, 33, 35, 36, 43, 44, 45, 46, 47, 48, 49, 55, 56, 59, 62, 63, 65]) {
-      expect(mutantNamed(String(number)).breaks).not.toBe('');
-    }
+  test('are not found under an unknown name', () => {
     expect(() => mutantNamed('66')).toThrow('no known bug is named 66');
   });
 });

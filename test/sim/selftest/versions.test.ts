@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { TESTS_ALL } from '../../support/vitest/slow.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 
-/** Another Node's binary. Without it nothing is compared here: `npm run sim:versions -- --install 22` fetches one. */
+/** Another Node's binary. Without it nothing is compared here: `npm run sim -- versions --install 22` fetches one. */
 const OTHER = process.env.KEEL_SIM_NODE;
 const SCRIPT = fileURLToPath(new URL('../../../scripts/sim-versions.mjs', import.meta.url));
 

@@ -287,7 +287,7 @@ describe('the seed', () => {
       'two writes that are not one transaction',
       { seed: 284315, faults: [{ kind: 'crash', process: 'worker', method: 'Txn', call: 4, at: 'before-request' }] },
     ],
-  ])('of a replay that 0.9.0 has printed still finds %s', async (name, replay) => {
+  ])('of a written replay finds %s', async (name, replay) => {
     expect(await messageOf(checkUnderFaults((sim) => PROGRAMS[name]!(sim, false), { replay }))).toMatch(
       /^AssertionError/,
     );

@@ -1,13 +1,15 @@
 // @module-tag extended
+
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
+import { KEEL_VERSION } from '../../../src/base/release/versions.js';
 import type { LogLine } from '../../../src/base/util/interfaces/log.js';
 import { memoryLogger, nullLogger } from '../../../src/base/util/interfaces/log.js';
 import { KeelClient } from '../../../src/client/index.js';
 import type { RunningMember } from '../../../src/index.js';
-import { ConfigError, KEEL_VERSION, ListenError, startMember } from '../../../src/index.js';
+import { ConfigError, ListenError, startMember } from '../../../src/index.js';
 import { decode, encode } from '../../support/clients/etcd-proto.js';
 import { H2Client } from '../../support/clients/h2-client.js';
 import { freePorts } from '../../support/network/ports.js';

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { escapeHtml } from '../../../src/base/go/escape-html.js';
 import type { AnyCodec } from '../../../src/base/wire/index.js';
 import {
   AlarmResponse,
@@ -10,7 +11,7 @@ import {
   WatchResponse,
 } from '../../../src/base/wire/index.js';
 import { fromJson } from '../../../src/store/gateway/json/codec/decode.js';
-import { escapeHtml, toJson } from '../../../src/store/gateway/json/codec/encode.js';
+import { toJson } from '../../../src/store/gateway/json/codec/encode.js';
 import { JsonSplitter } from '../../../src/store/gateway/json/codec/splitter.js';
 import { arbitraryMessage } from '../../base/wire/arbitraries.js';
 import { check } from '../../support/vitest/fc.js';

@@ -324,17 +324,15 @@ test('a member refuses an invalid limit, in a request and at its start', async (
   await expect(start({ clientLimits: 'user:ann' })).rejects.toThrow('--client-limits: invalid limit "user:ann"');
 });
 
-test('limit names the members that run etcd or an earlier Keel', needs('etcd', 'keel-0.4.0'), async () => {
-  const cluster = await Cluster.start({ kinds: ['etcd', 'keel-0.4.0', 'keel'] });
+test('limit names the members that run etcd', needs('etcd', 'keel-previous'), async () => {
+  const cluster = await Cluster.start({ kinds: ['etcd', 'keel-previous', 'keel'] });
   onTestFinished(() => cluster.dispose());
-  for (const name of ['m1', 'm2']) {
-    const { code, err } = await ctl(cluster.member(name).endpoint, 'limit', 'list');
-    expect([code, err]).toEqual([4, expect.stringContaining('limit needs Keel 0.5.0 or later')]);
-  }
+  const { code, err } = await ctl(cluster.member('m1').endpoint, 'limit', 'list');
+  expect([code, err]).toEqual([4, expect.stringContaining('limit needs Keel, and this server is etcd')]);
   const set = () => ctl(cluster.endpoints.join(','), 'limit', 'set', 'user:ann=5');
   await expect.poll(set).toMatchObject({
     code: 1,
     out: expect.stringMatching(/m3 +5 .*user:ann\n$/),
-    err: expect.stringMatching(/m1 .*: it runs etcd; m2 .*: it runs a Keel before 0\.5\.0\n$/),
+    err: expect.stringMatching(/m1 .*: it runs etcd\n$/),
   });
 });

@@ -89,10 +89,7 @@ describe('the log of a member with a memory budget', () => {
       commitIndex: 2,
       step: (message: unknown) => stepped.push(message),
     };
-    const inbox = new PeerInbox(
-      { raft, ticker: { appended() {} }, backlogBytes: () => 100, wake: () => {} } as never,
-      1000,
-    );
+    const inbox = new PeerInbox({ raft, backlogBytes: () => 100, wake: () => {} } as never, 1000);
     const [append, empty] = [[{}], []].map((entries) => ({ kind: MessageKind.App, entries }));
     inbox.onMessages(1n, [append, empty] as never);
     expect(stepped).toEqual([empty]);

@@ -1,4 +1,4 @@
-/** The checks of `npm run test:package` for the small package. Each throws if it fails. */
+/** The checks of `npm run suite -- package` for the small package. Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync, cpSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -5,7 +5,7 @@ import { delimiter, dirname, join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { freePorts } from '../network/ports.js';
-import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath, RELEASES } from '../programs/binaries.js';
+import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath } from '../programs/binaries.js';
 import type { Step } from './docs.js';
 import { printedAs, printedWholeAs, TUTORIAL } from './docs.js';
 
@@ -86,12 +86,8 @@ class Shell {
     shim('keelctl', `${known}\n${node('keelctl')} "$@"`);
     if (etcdctlBinary() !== undefined) shim('etcdctl', `${known}\nexec '${etcdctlBinary()}' "$@"`);
     if (findProgram('kubectl') !== undefined) shim('kubectl', `exec '${findProgram('kubectl')}' "$@"`);
-    for (const release of RELEASES) {
-      const program = findProgram(release);
-      if (program === undefined) continue;
-      shim(release, `exec '${process.execPath}' '${program}' "$@"`);
-      shim(release.replace('keel', 'keelutl'), `exec '${process.execPath}' '${program}utl' "$@"`);
-    }
+    const previous = findProgram('keel-previous');
+    if (previous !== undefined) shim('keel-previous', `exec '${process.execPath}' '${previous}' "$@"`);
     const etcd = etcdBinary();
     const path = [bin, ...(etcd === undefined ? [] : [dirname(etcd)]), process.env.PATH ?? ''].join(delimiter);
     const home = { HOME: dir };

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Program } from '../programs/binaries.js';
-import { RELEASES, REPO_ROOT } from '../programs/binaries.js';
+import { REPO_ROOT } from '../programs/binaries.js';
 
 /** A fenced block of a page. */
 export interface Block {
@@ -30,7 +30,7 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/runbook.md', []],
   ['docs/store/backup.md', []],
   ['docs/store/undo.md', []],
-  ['docs/store/versions.md', RELEASES],
+  ['docs/store/versions.md', ['keel-previous']],
 ]);
 
 /** Pages whose commands need a clone, or run until Ctrl-C. test/docs/pasted.test.ts runs them. */

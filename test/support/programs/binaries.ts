@@ -40,18 +40,7 @@ const PROGRAMS = {
   'etcd-3.4': { tool: 'etcd-3.4', names: [] },
   'etcd-3.6': { tool: 'etcd-3.6', names: [] },
   'etcd-3.7': { tool: 'etcd-3.7', names: [] },
-  'keel-0.1.0': { tool: 'keel-0.1.0', names: [] },
-  'keel-0.2.0': { tool: 'keel-0.2.0', names: [] },
-  'keel-0.3.0': { tool: 'keel-0.3.0', names: [] },
-  'keel-0.4.0': { tool: 'keel-0.4.0', names: [] },
-  'keel-0.5.0': { tool: 'keel-0.5.0', names: [] },
-  'keel-0.6.0': { tool: 'keel-0.6.0', names: [] },
-  'keel-0.7.0': { tool: 'keel-0.7.0', names: [] },
-  'keel-0.8.0': { tool: 'keel-0.8.0', names: [] },
-  'keel-0.9.0': { tool: 'keel-0.9.0', names: [] },
-  'keel-0.10.0': { tool: 'keel-0.10.0', names: [] },
-  'keel-0.11.0': { tool: 'keel-0.11.0', names: [] },
-  'keel-0.12.0': { tool: 'keel-0.12.0', names: [] },
+  'keel-previous': { tool: 'keel-previous', names: [] },
   'node-12': { tool: 'node-12', names: [] },
   'node-18': { tool: 'node-18', names: [] },
   'node-20.0': { tool: 'node-20.0', names: [] },
@@ -73,7 +62,6 @@ const PROGRAMS = {
   'kube-controller-manager': { tool: 'kubernetes' },
   'kube-scheduler': { tool: 'kubernetes' },
   kubeadm: { tool: 'kubernetes-node' },
-  'kubelet-1.34': { tool: 'kubernetes-1.34', names: [] },
   kubelet: { tool: 'kubernetes-node' },
   'kube-proxy': { tool: 'kubernetes-node' },
   containerd: { tool: 'containers', names: [] },
@@ -107,9 +95,6 @@ const PROGRAMS = {
 /** An outside program that tests use. */
 export type Program = keyof typeof PROGRAMS;
 
-/** The earlier releases of Keel, the oldest first. */
-export const RELEASES = (Object.keys(PROGRAMS) as Program[]).filter((name) => name.startsWith('keel-'));
-
 /**
  * Looks in the program's variable, in the cache of `npm run tools`, then on PATH. etcd's tools are first looked for beside
  * the etcd in KEEL_TEST_ETCD_BIN. `npm test` finds nothing, so that it does the same on every machine.
@@ -122,7 +107,7 @@ export function findProgram(program: Program): string | undefined {
   const folders = tool ? [resolve(env.KEEL_TOOLS || join(REPO_ROOT, '.tools'), tool, 'bin')] : [];
   const isEtcdTool = tool === 'etcd-3.5' || tool === 'benchmark';
   if (isEtcdTool && env.KEEL_TEST_ETCD_BIN) folders.unshift(dirname(env.KEEL_TEST_ETCD_BIN));
-  const file = program.replace(/-[\d.]+$/, '') + (process.platform === 'win32' ? '.exe' : '');
+  const file = program.replace(/-([\d.]+|previous)$/, '') + (process.platform === 'win32' ? '.exe' : '');
   return folders.map((folder) => join(folder, file)).find(existsSync) ?? names.map(onPath).find(Boolean);
 }
 

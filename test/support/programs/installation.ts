@@ -1,4 +1,4 @@
-/** The checks of `npm run test:package` for what a package manager makes of Keel's package. Each throws if it fails. */
+/** The checks of `npm run suite -- package` for what a package manager makes of Keel's package. Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { copyFileSync, existsSync, lstatSync, readdirSync, writeFileSync } from 'node:fs';

@@ -133,9 +133,8 @@ test('an open LevelDB store is locked for this and other processes', async () =>
   await open();
 });
 
-test('an open LevelDB store keeps an earlier release out, even after this process has read its LOCK', async () => {
+test('an open LevelDB store keeps another process out', async () => {
   await open();
-  if (process.platform !== 'win32') readFileSync(`${dir}/db/LOCK`);
   const script = `new (require('classic-level').ClassicLevel)(process.argv[1]).open().catch((err) => console.log(err.cause.code))`;
   expect(execFileSync(process.execPath, ['-e', script, `${dir}/db`], { encoding: 'utf8' }).trim()).toBe('LEVEL_LOCKED');
 });

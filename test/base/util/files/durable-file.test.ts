@@ -8,9 +8,9 @@ import { selfSigned } from '../../../../src/base/env/tls/self-signed.js';
 import type { TlsSettings } from '../../../../src/base/env/tls/settings.js';
 import { nullLogger } from '../../../../src/base/util/interfaces/log.js';
 import { writeSnapshotFile } from '../../../../src/cli/keelutl/save.js';
-import type { SnapshotFile } from '../../../../src/index.js';
 import { openPki } from '../../../../src/kube/app/pki.js';
 import { openStorePki } from '../../../../src/kube/app/store-pki.js';
+import type { SnapshotFile } from '../../../../src/store/server/index.js';
 import type { Progress } from '../../../../src/tools/terminal/progress.js';
 import { skipFor } from '../../../support/vitest/tiers.js';
 

@@ -16,12 +16,6 @@ test('an unknown name in KEEL_TRICKS_OFF causes a warning, and the others still 
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/unknown trick "maps".*level-maps/));
 });
 
-test('KEEL_TRICKS_OFF accepts the name of a removed trick without a warning', () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  expect([...parseTricksOff('level-reads,serial-scavenge,early-compile,idle-gc,pod-net')]).toEqual(['pod-net']);
-  expect(warn).not.toHaveBeenCalled();
-});
-
 test('the page of tricks has a row for each switch, and for no other', () => {
   const [page = ''] = readFileSync('src/base/README.md', 'utf8').split('## Without a switch');
   expect(page.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm)?.sort()).toEqual([...TRICKS].sort());

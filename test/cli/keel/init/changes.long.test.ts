@@ -4,14 +4,13 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { takeAddresses } from '../../../support/network/fixed-addresses.js';
-import { etcdctlBinary, findProgram } from '../../../support/programs/binaries.js';
+import { etcdctlBinary } from '../../../support/programs/binaries.js';
 import { until } from '../../../support/time/until.js';
-import { TESTS_ALL } from '../../../support/vitest/slow.js';
 import { needsSystem } from '../../../support/vitest/systems.js';
 import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
-const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-0.5.0'), timeout: 600_000 };
+const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl'), timeout: 600_000 };
 const host = (n: number) => `127.75.1.${n}`;
 
 let machines: Machines;
@@ -116,29 +115,3 @@ describe('the machines of keel init', OPTIONS, () => {
     await expectMembers({ a: 11, b: 16 });
   });
 });
-
-if (TESTS_ALL)
-  describe('a cluster that Keel 0.5.0 has written and grown', OPTIONS, () => {
-    useMachines();
-
-    test('keeps serving when a later run gives it the list', async () => {
-      machines.installKeel(findProgram('keel-0.5.0')!);
-      await init(`a=${host(1)}`);
-      await init(`b=${host(2)} c=${host(3)}`);
-      await expectMembers({ a: 1, b: 2, c: 3 });
-      machines.installKeel();
-      await init('');
-      await expectMembers({ a: 1, b: 2, c: 3 });
-    });
-
-    test('then takes the first machine back after it was installed again', async () => {
-      await reinstallInIsolation();
-      await expectMembers({ a: 1, b: 2, c: 3 });
-    });
-
-    test('then moves one machine, and replaces a running one', async () => {
-      machines.addAddress(host(2), host(6));
-      await init(`b=${host(6)} --remove c d=${host(4)}`);
-      await expectMembers({ a: 1, b: 6, d: 4 });
-    });
-  });

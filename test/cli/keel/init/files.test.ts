@@ -1,4 +1,5 @@
 /** The files that `keel init` writes. cluster.long.test.ts runs them. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -7,15 +8,16 @@ import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { compareSync } from 'bcryptjs';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { lockFile } from '../../../../src/base/env/disk/file-lock.js';
 import { init } from '../../../../src/cli/keel/init.js';
 import { readConfigFile } from '../../../../src/cli/keel/server/config-file.js';
 import { serverConfig } from '../../../../src/cli/keel/server/server-config.js';
 import { serverFlags } from '../../../../src/cli/keel/server/server-flags.js';
-import { findProgram, KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
+import { KEEL_PROGRAM, onPath, REPO_ROOT } from '../../../support/programs/binaries.js';
+import { unpack } from '../../../support/releases/fixtures.js';
 import { needsSystem } from '../../../support/vitest/systems.js';
-import { extended, needs, skipFor } from '../../../support/vitest/tiers.js';
+import { extended, skipFor } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
 const THREE = ['a=10.0.0.1', 'b=10.0.0.2', 'c=10.0.0.3'];
@@ -539,7 +541,7 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
 
   test(
     "brings the files of Keel 0.5.0 up to date, follows each new host, and keeps the machine's edits",
-    needs('keel-0.5.0'),
+    extended,
     async () => {
       const machines = new Machines({ startsMembers: false });
       try {
@@ -551,11 +553,13 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
           const copied = fs.readFileSync(machines.pathOn('one', 'root/member-a/keel.yaml'), 'utf8');
           expect(fs.readFileSync(config, 'utf8')).toBe(copied.replace('retention: 1h', 'retention: 2h'));
         };
-        machines.installKeel(findProgram('keel-0.5.0')!);
-        await machines.run([
-          'keel init prod a=10.0.0.1 --user shop --backup-url s3://bucket/prod',
-          'keel init prod b=10.0.0.2',
-        ]);
+        // The certificates of the fixture are valid at its time.
+        const { at } = unpack('0.5.0', machines.dir);
+        const clock = vi.spyOn(Date, 'now').mockReturnValue(at);
+        onTestFinished(() => clock.mockRestore());
+        fs.writeFileSync(join(machines.dir, 'sbin/date'), `#!/bin/sh\necho ${Math.floor(at / 1000)}\n`, {
+          mode: 0o755,
+        });
         await install();
         edit(config, 'retention: 1h', 'retention: 2h');
         const key = createPrivateKey(read('user-shop/client.key'));
@@ -568,7 +572,8 @@ describe('install.sh', { ...extended, ...needsSystem('linux') }, () => {
             initialClusterState: 'new',
           });
         expect(namesIn('a')).toEqual(['a', 'b']);
-        await expect(install('--members')).rejects.toThrow('needs Keel 0.6.0');
+        fs.writeFileSync(join(machines.dir, 'bin/keel'), '#!/bin/sh\necho --data-dir\n');
+        await expect(install('--members')).rejects.toThrow('too old for these files');
         machines.installKeel();
         await install('--members');
         expectSameEdits();

@@ -21,41 +21,46 @@ const onEachMachine = (command: string): string[] =>
 describe('a cluster of keel init', { ...needsSystem('loopback'), timeout: 600_000 }, () => {
   takeAddresses(MEMBERS[0]![1]);
 
-  test("is upgraded from 0.8.0, and then removed, by the manual's commands", needs('keel-0.8.0'), async () => {
-    const machines = new Machines();
-    try {
-      for (const program of ['npm', 'userdel'])
-        writeFileSync(join(machines.dir, 'sbin', program), `#!/bin/sh\necho ${program} $1 >>"$MACHINE/calls"\n`, {
-          mode: 0o755,
-        });
-      const asOperator = (...commands: string[]) => machines.run(['cd cluster', '. operator/keelctl.env', ...commands]);
-      machines.installKeel(findProgram('keel-0.8.0'));
-      const members = MEMBERS.map((member) => member.join('=')).join(' ');
-      await machines.run(commandsIn(await machines.run([`keel init cluster ${members}`])));
-      await asOperator('keelctl put greeting hello');
+  test(
+    "is upgraded from the previous release, and then removed, by the manual's commands",
+    needs('keel-previous'),
+    async () => {
+      const machines = new Machines();
+      try {
+        for (const program of ['npm', 'userdel'])
+          writeFileSync(join(machines.dir, 'sbin', program), `#!/bin/sh\necho ${program} $1 >>"$MACHINE/calls"\n`, {
+            mode: 0o755,
+          });
+        const asOperator = (...commands: string[]) =>
+          machines.run(['cd cluster', '. operator/keelctl.env', ...commands]);
+        machines.installKeel(findProgram('keel-previous'));
+        const members = MEMBERS.map((member) => member.join('=')).join(' ');
+        await machines.run(commandsIn(await machines.run([`keel init cluster ${members}`])));
+        await asOperator('keelctl put greeting hello');
 
-      const upgrading = new Section('store/deployment.md', 'Upgrading');
-      const [prepare = '', upgrade = ''] = upgrading.blocks;
-      machines.installKeel();
-      // The stand-in for scp copies only the folders of members.
-      await asOperator('scp() { :; }', prepare, ...onEachMachine(upgrade));
-      await asOperator(...commandsIn(await asOperator(upgrading.inline('keel init .'))));
-      expect(await asOperator('keelctl get greeting --print-value-only')).toBe('hello\n');
+        const upgrading = new Section('store/deployment.md', 'Upgrading');
+        const [prepare = '', upgrade = ''] = upgrading.blocks;
+        machines.installKeel();
+        // The stand-in for scp copies only the folders of members.
+        await asOperator('scp() { :; }', prepare, ...onEachMachine(upgrade));
+        await asOperator(...commandsIn(await asOperator(upgrading.inline('keel init .'))));
+        expect(await asOperator('keelctl get greeting --print-value-only')).toBe('hello\n');
 
-      const [stop = '', remove = ''] = new Section('store/deployment.md', 'Removing a cluster').blocks;
-      await asOperator(stop.replaceAll('10.0.0.', '127.80.0.'), ...onEachMachine(remove));
-      for (const [, host] of MEMBERS) {
-        const path = (name: string) => machines.pathOn(host, name);
-        expect(readFileSync(path('calls'), 'utf8')).toBe('npm install\nuserdel keel\nnpm uninstall\n');
-        expect(readFileSync(path('log'), 'utf8').match(/ready to serve client requests/g)?.length).toBeGreaterThan(1);
-        expect(existsSync(path('pid'))).toBe(false);
-        const left = ['root', 'etc', 'var/lib'].flatMap((folder) =>
-          readdirSync(path(folder), { recursive: true, encoding: 'utf8' }),
-        );
-        expect(left).toEqual(['systemd', 'systemd/system']);
+        const [stop = '', remove = ''] = new Section('store/deployment.md', 'Removing a cluster').blocks;
+        await asOperator(stop.replaceAll('10.0.0.', '127.80.0.'), ...onEachMachine(remove));
+        for (const [, host] of MEMBERS) {
+          const path = (name: string) => machines.pathOn(host, name);
+          expect(readFileSync(path('calls'), 'utf8')).toBe('npm install\nuserdel keel\nnpm uninstall\n');
+          expect(readFileSync(path('log'), 'utf8').match(/ready to serve client requests/g)?.length).toBeGreaterThan(1);
+          expect(existsSync(path('pid'))).toBe(false);
+          const left = ['root', 'etc', 'var/lib'].flatMap((folder) =>
+            readdirSync(path(folder), { recursive: true, encoding: 'utf8' }),
+          );
+          expect(left).toEqual(['systemd', 'systemd/system']);
+        }
+      } finally {
+        machines.close();
       }
-    } finally {
-      machines.close();
-    }
-  });
+    },
+  );
 });

@@ -19,7 +19,7 @@ import { needsSystem } from '../../../support/vitest/systems.js';
 import { needs } from '../../../support/vitest/tiers.js';
 import { commandsIn, Machines } from './machines.js';
 
-const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-0.6.0'), timeout: 1_800_000 };
+const OPTIONS = { ...needsSystem('loopback'), ...needs('etcdctl', 'keel-previous'), timeout: 1_800_000 };
 const DAY_MS = 24 * 3_600_000;
 const host = (n: number) => `127.75.2.${n}`;
 const machine = (n: number) => `m${n}=${host(n)}`;
@@ -170,9 +170,9 @@ describe('keel init --check', OPTIONS, () => {
   });
   afterEach(() => machines.close());
 
-  test('calls unknown what it cannot see, such as the key of a member of 0.6.0, and changes nothing', async () => {
+  test('checks a member of the previous release, changes nothing, and calls unknown what it cannot see', async () => {
     members = [1];
-    machines.installKeel(findProgram('keel-0.6.0')!);
+    machines.installKeel(findProgram('keel-previous')!);
     await asRoot(...commandsIn(await machines.run([`keel init prod ${machine(1)} --backup-url ${backupUrl()}`])));
     machines.installKeel();
     const state = async () => [
@@ -181,7 +181,7 @@ describe('keel init --check', OPTIONS, () => {
       await etcdctl('auth status'),
     ];
     const before = await state();
-    expect(await judge()).toMatch(/^unknown restart: m1 .* needs Keel 0.8.0.\nunknown backup: m1 does not report.*$/);
+    await expect.poll(judge).toBe('');
     expect(await state()).toEqual(before);
     await asRoot(`ssh root@${host(1)} systemctl restart keel`);
     await change([]);

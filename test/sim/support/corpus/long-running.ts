@@ -73,7 +73,6 @@ export const queueInModule: Program = () => {
 
 /** A read-only service exits until its price has been written. The broken twin stops refreshing the price at the first error. */
 export const priceCache: Program = () => ({
-  callsExit: true,
   async run(sim, isCorrect) {
     const prices = new Map<string, string | undefined>();
     for (const name of REPLICAS) {

@@ -13,8 +13,6 @@ export interface Twins {
   close?(): unknown;
   /** The test of the broken twin hides its bug, so a search that misses the bug must print this warning. */
   readonly warning?: RegExp;
-  /** Whether it calls `process.exit`, which ends the real process on 0.9.0. */
-  readonly callsExit?: boolean;
 }
 
 /** Does what a test file does before its search. The directory is empty. */
@@ -37,8 +35,7 @@ export async function callReplicas(
   const call = async (name: string) => {
     const handler = await sim.process(name, async ({ client, expose }) => {
       const handle = await start(client);
-      // Releases before 0.11.0 have no `expose`, and ask for a timeout.
-      return expose?.(handle) ?? (() => Promise.race([handle(), sleep(30_000, null)]));
+      return expose(handle);
     });
     return handler().catch(() => null);
   };

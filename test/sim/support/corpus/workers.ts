@@ -84,10 +84,7 @@ export const nestPayments =
           Module({ providers: [{ provide: 'payments', useValue: payments }] })(App);
           await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
         };
-        // On the releases without `expose` the service retries, since an exit ends the real process on 0.9.0.
-        await sim.process('payments', ({ client, expose }) =>
-          expose === undefined ? untilDone(() => main(client)) : main(client).catch(() => process.exit(1)),
-        );
+        await sim.process('payments', ({ client }) => main(client).catch(() => process.exit(1)));
         await sleep(10);
         assert(charges.size <= JOBS, 'an order is charged twice');
         return charges.size;

@@ -10,7 +10,7 @@ function decideAfter(peers: Peer[], discovery: Partial<DiscoveryState> = {}, fla
   return decideOn(NO_FILES, { discovery: heardFrom(peers, discovery) }, { autoRejoin: true, ...flags });
 }
 
-const state = (more: Partial<RejoinState> = {}) => ({ rejoin: { isFresh: false, term: 1, isLeader: false, ...more } });
+const state = (more: Partial<RejoinState> = {}) => ({ rejoin: { term: 1, isLeader: false, ...more } });
 const LEADS = state({ isLeader: true });
 const waits = (words: string) => ({ kind: 'ask', reason: expect.stringContaining(words) });
 const WAITS = waits('');
@@ -21,7 +21,7 @@ const joinAs = (id: string, clusterId = OWN.clusterId) => ({
 
 /** The response of a member that is empty too. */
 function empty(volume?: string): MembersResponse {
-  const offer = volume === undefined ? {} : { isFresh: true, volume };
+  const offer = volume === undefined ? {} : { volume };
   return answerWith(null, { members: [], clusterVersion: null, ...state({ term: 0, ...offer }) });
 }
 
@@ -103,8 +103,7 @@ describe('a member whose cluster was founded as etcd does it', () => {
     expect(decideAfter([etcd('b'), etcd('c', state({ term: 6 }))])).toEqual({ ...FOUND, term: 6 });
   });
 
-  test('recognizes a founder of Keel 0.3.0, which has members and calls itself fresh', () => {
-    expect(decideAfter([etcd('b', state({ isFresh: true })), answered('c', empty())])).toEqual(FOUND);
+  test('does not take its place if all others have --auto-rejoin', () => {
     expect(decideAfter([etcd('b', state()), answered('c', empty('c1'))])).toEqual(WAITS);
   });
 

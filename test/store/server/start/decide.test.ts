@@ -322,15 +322,14 @@ test(
           ...(one.name === flags.name && own),
         }));
       const [unused, used] = [membersWith({}), membersWith(listed(flags.name, true))];
-      const rejoin = { isFresh: false, term: 3, isLeader: false };
+      const rejoin = { term: 3, isLeader: false };
       const answers: Partial<MembersResponse>[] = [
         { rejoin: { ...rejoin, term: 0 } },
-        { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2` } },
-        { rejoin: { ...rejoin, term: 0, isFresh: true, volume: `${name}2`, restore } },
+        { rejoin: { ...rejoin, term: 0, volume: `${name}2` } },
+        { rejoin: { ...rejoin, term: 0, volume: `${name}2`, restore } },
         { members: unused },
         { members: used },
         { members: unused, clusterVersion: '9.0.0' },
-        { members: unused, rejoin: { ...rejoin, isFresh: true } },
         { members: unused, rejoin, clusterId: '7' },
         { members: unused, rejoin: { ...rejoin, founders }, clusterId: founded },
         { members: used, rejoin: { ...rejoin, founders, isLeader: true }, clusterId: founded },

@@ -135,7 +135,7 @@ describe('an empty member with --auto-rejoin', () => {
     const host = new Host();
     host.write('/d/member/volume.id', `${VOLUMES[0]}\n`);
     const clusterId = foundedOn(VOLUMES);
-    const rejoin = { isFresh: false, isLeader: false, term: 7, founders: VOLUMES };
+    const rejoin = { isLeader: false, term: 7, founders: VOLUMES };
     const peer = host.peer('b', { members: answerWith({}, { clusterId: hex(clusterId), rejoin }) });
     const member = open(host, { autoRejoin: true });
     expect(promiseOf(host)).toEqual({ metadata: { nodeId: OWN.nodeId, clusterId }, term: 7, vote: OWN.nodeId });

@@ -104,11 +104,11 @@ describe('a member that keeps asking', () => {
     for (const name of 'bc') host.peer(name);
     listen();
     const base = { clusterId: CLUSTER, clusterVersion: null, members: [] };
-    const quiet = { ...base, rejoin: { isFresh: false, term: 0, isLeader: false } };
+    const quiet = { ...base, rejoin: { term: 0, isLeader: false } };
     expect(request('members')).toStrictEqual(quiet);
     host.run(survey.next());
     expect(host.ms).toBe(2000);
-    expect(request('members')).toEqual({ ...base, rejoin: { ...quiet.rejoin, isFresh: true, volume: 'a1' } });
+    expect(request('members')).toEqual({ ...base, rejoin: { ...quiet.rejoin, volume: 'a1' } });
     survey.onDialed({ clusterId: 0xc1n, peerUrls: [] });
     expect(request('members')).toStrictEqual(quiet);
   });

@@ -1,12 +1,11 @@
-import type { Program } from '../../programs/binaries.js';
 import type { CertFiles } from '../../tls/certificates.js';
 import type { MemberSpec } from '../member-process.js';
 
 export const ETCD_RELEASES = ['etcd', 'etcd-3.6', 'etcd-3.7'] as const;
 export type EtcdRelease = (typeof ETCD_RELEASES)[number];
 
-/** The program of a member: this build, an earlier release such as `keel-0.6.0`, or an etcd. */
-export type Kind = 'keel' | Extract<Program, `keel-${string}`> | EtcdRelease;
+/** The program of a member: this build, the release before it, or an etcd. */
+export type Kind = 'keel' | 'keel-previous' | EtcdRelease;
 
 export const isEtcd = (kind: Kind): kind is EtcdRelease => kind.startsWith('etcd');
 

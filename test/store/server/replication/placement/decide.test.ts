@@ -13,8 +13,10 @@ const drawnVoter = fc.record({
 });
 const drawnVoters = fc.array(drawnVoter, { minLength: 3, maxLength: 5 }).map((all) =>
   all.map(({ match, state, roundTrips }, i): Voter => {
-    const links = roundTrips.flatMap((ms, id) => (ms === null ? [] : { id: String(id), lowMs: ms, highMs: ms }));
-    const report = state === 'silent' ? null : { mayLead: state === 'fit', sendsBulk: false, links };
+    const links = roundTrips.flatMap((ms, id) =>
+      ms === null ? [] : { id: String(id), lowMs: ms, highMs: ms, queueMs: 0, baselineMs: ms },
+    );
+    const report = state === 'silent' ? null : { mayLead: state === 'fit', sendsBulk: false, voteMs: 0, links };
     return { id: BigInt(i), match, connectedSince: 0, report };
   }),
 );

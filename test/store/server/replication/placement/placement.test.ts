@@ -21,7 +21,7 @@ function named(harness: HandOverHarness): string[][] {
   return harness.leader.member!.metrics().degraded.map(({ member, peer }) => [member, peer].filter(Boolean).sort());
 }
 
-/** Lets a member answer no request, as an older release does with those that it does not know. @returns the kinds that arrive */
+/** Lets a member answer no request, as an etcd does with those that it does not know. @returns the kinds that arrive */
 function refuseRequests({ member }: SimNode): string[] {
   const kinds: string[] = [];
   member!.inside.hub.handlers.onRequest = (_from, kind, _body, reply) => {

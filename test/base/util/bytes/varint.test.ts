@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { putVarint, varintBytes } from '../../../src/base/wire/varint.js';
+import { putVarint, varintBytes } from '../../../../src/base/util/bytes/varint.js';
 
 test.each([1, 2, 3, 4, 5, 6, 7])('a varint of %i bytes holds seven bits in each', (bytes) => {
   const written = (n: number): string => {
