@@ -202,9 +202,9 @@ describe.each(['simple', 'jwt'])('with %s tokens', (kind) => {
 
   test('a rolling upgrade and the way back lose no event while users change', {
     ...OPTIONS,
-    ...needs('keel-0.12.0'),
+    ...needs('keel-previous'),
   }, async () => {
-    const old = findProgram('keel-0.12.0')!;
+    const old = findProgram('keel-previous')!;
     const { cluster, root, lines } = await setUp(kind, { names: ['go', 'keel'], program: old });
     let isDone = false;
     const load = async (work: (n: number) => Promise<unknown>, pauseMs: number): Promise<void> => {
