@@ -19,7 +19,7 @@ import { Cluster } from '../support/servers/cluster.js';
 import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
-const OLD = 'keel-0.12.0';
+const OLD = 'keel-previous';
 
 class Backup {
   readonly dir = mkdtempSync(join(tmpdir(), 'keel-logins-'));
