@@ -59,7 +59,9 @@ auth:
     caFilename: ""
   # TLS between the members, with the same values. Members with a certificate from certManager always authenticate each other.
   peer:
-    secureTransport: false
+    # true or false. By default, a new cluster has TLS, and a cluster that has data stays as it is.
+    # Without another source, the chart generates the certificate. `helm template` cannot keep one, so with it the default is false.
+    secureTransport: ""
     useAutoTLS: false
     existingSecret: ""
     certFilename: cert.pem
@@ -199,16 +201,15 @@ containerPorts:
   # Serves the probes and /metrics, without TLS.
   metrics: 2381
 
+# The Service for clients. It never has the peer port.
 service:
   type: ClusterIP
   ports:
     client: 2379
-    peer: 2380
-  # The older names of the two ports, which parent charts use. They take precedence.
+  # The older name of that port, which parent charts use. It takes precedence.
   port: ""
-  peerPort: ""
-  # These apply only to the types NodePort and LoadBalancer. clientPort and peerPort are the older names.
-  nodePorts: { client: "", peer: "", clientPort: "", peerPort: "" }
+  # This applies only to the types NodePort and LoadBalancer. clientPort is the older name.
+  nodePorts: { client: "", clientPort: "" }
   # These are the Service's fields of the same names. clusterIP and loadBalancerClass cannot change later.
   clusterIP: ""
   externalIPs: []
@@ -234,9 +235,10 @@ pdb:
   minAvailable: ""
   maxUnavailable: ""
 
-# Opens the peer port to members only.
 networkPolicy:
-  # true or false. By default, a new release has no policy, and an upgraded release has one if it had one before.
+  # true adds a policy with the values below, which opens the peer port to members only. false leaves all ports to your own policies.
+  # By default, a release keeps the policy that it has, and members that check no certificates get one that closes only the peer port.
+  # Those need true or false with `helm template`, and in a namespace that has another policy.
   enabled: ""
   # With false, clients need the label FULLNAME-client: "true", or must match the two selectors below.
   allowExternal: true

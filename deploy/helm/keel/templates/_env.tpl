@@ -7,8 +7,8 @@ ETCD_DATA_DIR: {{ include "keel.dataDir" list }}
 ETCD_IMPORT_ETCD_DATA: "true"
 ETCD_STATEFUL_SET: "true"
 ETCD_INITIAL_CLUSTER_TOKEN: {{ include "keel.literal" .Values.initialClusterToken }}
-ETCD_LISTEN_CLIENT_URLS: {{ include "keel.scheme" .Values.auth.client }}://0.0.0.0:{{ $ports.client }}
-ETCD_LISTEN_PEER_URLS: {{ include "keel.scheme" .Values.auth.peer }}://0.0.0.0:{{ $ports.peer }}
+ETCD_LISTEN_CLIENT_URLS: {{ include "keel.scheme" (list . "client") }}://0.0.0.0:{{ $ports.client }}
+ETCD_LISTEN_PEER_URLS: {{ include "keel.scheme" (list . "peer") }}://0.0.0.0:{{ $ports.peer }}
 ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:{{ $ports.metrics }}
 ETCD_ADVERTISE_CLIENT_URLS: {{ $clientUrl }},{{ include "keel.serviceUrl" . }}
 ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") }}
@@ -41,6 +41,8 @@ ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/{{ .key }},sign-method={{ $.Values.a
 {{- if eq $port "peer" }}
 ETCD_PEER_CLIENT_CERT_AUTH: {{ .mutual | default false }}
 ETCD_PEER_CERT_ALLOWED_CN: {{ include "keel.literal" .commonName }}
+{{- /* The chart's CA signs only the members' certificate. Checking a caller's address too would need reverse DNS, and fail behind a proxy. */}}
+ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION: {{ eq (toString .stage) "generated" }}
 {{- else if .mutual }}
 {{- /* This flag also makes a certificate's common name a user, which caFilename alone must not do. */}}
 ETCD_CLIENT_CERT_AUTH: {{ $.Values.auth.client.enableAuthentication }}

@@ -29,6 +29,13 @@ The result is cached in the context, because the labels of every object depend o
 {{- toJson $found -}}
 {{- end -}}
 
+{{/* Returns the variables of the member's container in the present pods as a map in JSON. */}}
+{{- define "keel.liveEnv" -}}
+{{- $env := dict -}}
+{{- range (include "keel.liveContainer" . | fromJson).env }}{{ $_ := set $env .name (.value | default "") }}{{ end -}}
+{{- toJson $env -}}
+{{- end -}}
+
 {{/* Returns what the present pods run: "keel", "etcd", or nothing. */}}
 {{- define "keel.liveProgram" -}}
 {{- with include "keel.liveContainer" . | fromJson -}}

@@ -66,7 +66,7 @@ spec:
         failureThreshold: {{ .Values.restore.enabled | ternary 43200 900 }}
       {{- /* A new pod that waits for peer TLS lets the update go on to the old pods, unless those would lose their data by it. */}}
       {{- $readyz := "/readyz" }}
-      {{- if and .Values.auth.peer.secureTransport .Values.persistence.enabled }}{{ $readyz = "/readyz?allow=tls-wait" }}{{ end }}
+      {{- if and (include "keel.tls" (list . "peer")) .Values.persistence.enabled }}{{ $readyz = "/readyz?allow=tls-wait" }}{{ end }}
       {{- range $name, $path := dict "livenessProbe" "/livez" "readinessProbe" $readyz }}
       {{- $probe := get $.Values $name }}
       {{- if $probe.enabled }}

@@ -32,7 +32,7 @@ start an empty cluster beside its volumes.
 {{- define "keel.memberUrl" -}}
 {{- $ := first . -}}
 {{- $port := last . -}}
-{{ include "keel.scheme" (get $.Values.auth $port) }}://{{ index . 1 }}.{{ include "keel.membersDomain" $ }}:{{ get $.Values.containerPorts $port }}
+{{ include "keel.scheme" (list $ $port) }}://{{ index . 1 }}.{{ include "keel.membersDomain" $ }}:{{ get $.Values.containerPorts $port }}
 {{- end -}}
 
 {{- define "keel.servicePort" -}}
@@ -41,7 +41,7 @@ start an empty cluster beside its volumes.
 
 {{- define "keel.serviceUrl" -}}
 {{- $host := printf "%s.%s.svc.%s" (include "keel.fullname" .) (include "keel.namespace" .) .Values.clusterDomain -}}
-{{ include "keel.scheme" .Values.auth.client }}://{{ $host }}:{{ include "keel.servicePort" . }}
+{{ include "keel.scheme" (list . "client") }}://{{ $host }}:{{ include "keel.servicePort" . }}
 {{- end -}}
 
 {{- define "keel.serviceAccountName" -}}

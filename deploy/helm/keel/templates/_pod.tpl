@@ -54,9 +54,19 @@ members:
 {{- end }}
 {{- end }}
 {{- range $port := list "client" "peer" }}
-{{- with (include "keel.tls" (list $ $port) | fromYaml).secret }}
+{{- $tls := include "keel.tls" (list $ $port) | fromYaml }}
+{{- with $tls.secret }}
 {{ $port }}-tls:
-  secret: { secretName: {{ quote . }} }
+  secret:
+    secretName: {{ quote . }}
+    {{- /* The key of the chart's CA stays out of the pods. */}}
+    {{- if eq (toString $tls.stage) "generated" }}
+    items: [{ key: tls.crt, path: tls.crt }, { key: tls.key, path: tls.key }]
+    {{- end }}
+{{- end }}
+{{- if $tls.stage }}
+peer-trust:
+  configMap: { name: {{ include "keel.fullname" $ }}-peer-trust }
 {{- end }}
 {{- end }}
 {{- if and .Values.restore.enabled .Values.restore.identitySecret }}

@@ -20,10 +20,10 @@ persistence.: enabled storageClass accessModes size selector labels annotations
 livenessProbe.: &probe enabled initialDelaySeconds periodSeconds timeoutSeconds successThreshold failureThreshold
 readinessProbe.: *probe
 containerPorts.: client peer metrics
-service.: type ports port peerPort nodePorts annotations headless {{ include "keel.serviceFields" . }}
+service.: type ports port nodePorts annotations headless {{ include "keel.serviceFields" . }}
 service.headless.: annotations
-service.ports.: client peer
-service.nodePorts.: {{ eq .Values.service.type "ClusterIP" | ternary "" "client peer clientPort peerPort" | quote }}
+service.ports.: client
+service.nodePorts.: {{ eq .Values.service.type "ClusterIP" | ternary "" "client clientPort" | quote }}
 serviceAccount.: create name annotations
 pdb.: create minAvailable maxUnavailable
 networkPolicy.: enabled allowExternal ingressNSMatchLabels ingressNSPodMatchLabels extraIngress allowExternalEgress extraEgress

@@ -1,7 +1,7 @@
 {{- if .Values.certManager.enabled -}}
 {{- $tls := dict -}}
 {{- range list "client" "peer" -}}
-  {{- $ofPort := include "keel.tls" (list $ .) | fromYaml -}}
+  {{- $ofPort := include "keel.givenTls" (list $ .) | fromYaml -}}
   {{- if $ofPort.issued }}{{ $tls = $ofPort }}{{ end -}}
 {{- end -}}
 {{- if not $tls -}}

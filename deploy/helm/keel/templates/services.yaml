@@ -12,15 +12,13 @@ spec:
   {{- end }}
   selector: {{- include "keel.selector" . | nindent 4 }}
   ports:
-    {{- range $name, $port := dict "client" (include "keel.servicePort" .) "peer" ($service.peerPort | default $service.ports.peer) }}
-    - name: {{ $name }}
-      port: {{ $port }}
-      targetPort: {{ $name }}
-      {{- $nodePort := get $service.nodePorts $name | default (get $service.nodePorts (print $name "Port")) }}
+    - name: client
+      port: {{ include "keel.servicePort" . }}
+      targetPort: client
+      {{- $nodePort := $service.nodePorts.client | default $service.nodePorts.clientPort }}
       {{- if and $nodePort (ne $service.type "ClusterIP") }}
       nodePort: {{ $nodePort }}
       {{- end }}
-    {{- end }}
 ---
 apiVersion: v1
 kind: Service

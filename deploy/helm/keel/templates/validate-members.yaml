@@ -2,13 +2,13 @@
 {{- $set := lookup "apps/v1" "StatefulSet" (include "keel.namespace" .) (include "keel.fullname" .) -}}
 {{- $before := dig "spec" "replicas" 0 $set | int -}}
 {{- $after := int .Values.replicaCount -}}
+{{- $tls := include "keel.tls" (list . "peer") | fromYaml -}}
+{{- $scaleLater := printf "Set replicaCount=%d, and scale in a later upgrade." $before -}}
 
 {{- if and (eq (include "keel.liveProgram" .) "keel") $before $after (gt (max $before $after) 1) -}}
-  {{- $live := dict -}}
-  {{- range (include "keel.liveContainer" . | fromJson).env }}{{ $_ := set $live .name .value }}{{ end -}}
+  {{- $live := include "keel.liveEnv" . | fromJson -}}
   {{- $oldUrl := get $live "ETCD_INITIAL_ADVERTISE_PEER_URLS" | splitList "://" -}}
   {{- $newUrl := include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") | splitList "://" -}}
-  {{- $scaleLater := printf "Set replicaCount=%d, and scale in a later upgrade." $before -}}
 
   {{- if and (ne $before $after) (ne (last $oldUrl) (last $newUrl)) -}}
     {{- fail (print "containerPorts.peer and clusterDomain cannot change together with the number of members. " $scaleLater) -}}
@@ -23,7 +23,7 @@
   {{- $wasAuto := not (hasKey $live "ETCD_PEER_CERT_FILE") -}}
   {{- $keepsTls := and (eq (first $oldUrl) "https") (eq (first $newUrl) "https") -}}
   {{- $hasOwnFiles := contains "_PEER_CERT_FILE" (include "keel.extraEnv" .) -}}
-  {{- if and $keepsTls (not $hasOwnFiles) (eq $wasAuto (not .Values.auth.peer.useAutoTLS)) -}}
+  {{- if and $keepsTls (not $hasOwnFiles) (eq $wasAuto (not $tls.auto)) -}}
     {{- fail (printf "auth.peer.useAutoTLS cannot change while the members run, since old and new pods would refuse each other's certificates. Upgrade with replicaCount=0 first, and then with %d." $before) -}}
   {{- end -}}
 
@@ -33,4 +33,17 @@
       {{- fail (print "The pods of the chart 0.6.0 cannot follow this change of the members while they are replaced. " $scaleLater) -}}
     {{- end -}}
   {{- end -}}
+{{- end -}}
+
+{{- $stages := include "keel.livePeerStages" . | fromJsonArray -}}
+{{- $stage := toString $tls.stage -}}
+{{- if and (eq $stage "generated") (has "given" $stages) -}}
+  {{- fail "The running members would refuse a generated peer certificate. Keep the values of auth.peer, or turn their TLS off with auth.peer.secureTransport=false. To change to a generated certificate, upgrade with replicaCount=0 first, and wait until the pods are gone." -}}
+{{- end -}}
+{{- if and $tls.secret (not $tls.mutual) (has "generated" $stages) -}}
+  {{- fail "The running members check each other's certificates, and would refuse those of auth.peer.existingSecret. Set auth.peer.enableAuthentication, and put the CA into that Secret." -}}
+{{- end -}}
+{{- /* A deleted pod gets no new files, so it would never trust the members that stay. */ -}}
+{{- if and (eq $stage "moving") (lt $after $before) -}}
+  {{- fail (print "The cluster cannot shrink while its members move from the generated peer certificate to yours. " $scaleLater) -}}
 {{- end -}}

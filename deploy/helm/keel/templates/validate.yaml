@@ -57,10 +57,8 @@
 {{- with $values.containerPorts -}}
   {{- if lt (list .client .peer .metrics | toStrings | uniq | len) 3 }}{{ fail "containerPorts needs three different ports." }}{{ end -}}
 {{- end -}}
-{{- with $values.service -}}
-  {{- if lt (list (.port | default .ports.client) (.peerPort | default .ports.peer) | compact | toStrings | uniq | len) 2 -}}
-    {{- fail "service.ports needs two different ports." -}}
-  {{- end -}}
+{{- if not ($values.service.port | default $values.service.ports.client) -}}
+  {{- fail "service.ports.client must not be null. Leave it out to get its default." -}}
 {{- end -}}
 {{- with $values.auth.token -}}
   {{- if and (include "keel.jwt" $) (not .privateKey.existingSecret) (not (regexMatch "^[RP]S" .signMethod)) -}}
