@@ -1,7 +1,7 @@
 // @module-tag extended
 /** The chart on a real kube-apiserver, without nodes. kubelets.long.test.ts runs its pods. */
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../../src/testing/index.js';
@@ -9,6 +9,7 @@ import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
 import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
+import { LAST_RELEASE, releasedChart } from './changes.js';
 import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
 
@@ -286,24 +287,39 @@ describe('the Helm chart on kube-apiserver', {
   });
 
   test(
-    'upgrades a release of 0.6.0 with values that it ignored, needs no root for it, and goes back',
-    needs('keel-0.6.0'),
+    'upgrades the last release with its values, needs no root for it, and goes back',
+    needs(LAST_RELEASE),
     async () => {
-      const ignored = {
-        volumePermissions: on,
-        service: { clusterIP: 'None' },
-        commonLabels: { 'app.kubernetes.io/name': 'shop' },
-      };
-      const values = { ...simple, ...ignored };
-      await upgrade('six', join(findProgram('keel-0.6.0')!, '../../deploy/helm/keel'), values);
-      const before = await podSpec('six-etcd');
+      const values = { ...simple, service: { type: 'NodePort' }, commonLabels: { 'app.kubernetes.io/name': 'shop' } };
+      await upgrade('last', releasedChart(), values);
+      const before = await podSpec('last-etcd');
       for (const flag of ['--reuse-values', '--reset-values']) {
-        const notes = await upgrade('six', CHART, values, flag);
-        for (const name of ['volumePermissions.force', 'service.clusterIP', 'app.kubernetes.io/name'])
-          expect(notes).toContain(name);
-        expect((await podSpec('six-etcd')).initContainers).toBeUndefined();
-        await helm(['rollback', 'six'], undefined, server.kubeconfig());
-        expect(await podSpec('six-etcd')).toEqual(before);
+        const notes = await upgrade('last', CHART, { ...values, volumePermissions: on }, flag);
+        for (const name of ['volumePermissions.force', 'app.kubernetes.io/name']) expect(notes).toContain(name);
+        expect((await podSpec('last-etcd')).initContainers).toBeUndefined();
+        await helm(['rollback', 'last'], undefined, server.kubeconfig());
+        expect(await podSpec('last-etcd')).toEqual(before);
+      }
+    },
+  );
+
+  test(
+    'refuses to upgrade the running pods of an older chart, and takes both ways that it names',
+    needs(LAST_RELEASE),
+    async () => {
+      const older = join(temporaryFolder(), 'keel-0.9.0.tgz');
+      await helm(['package', releasedChart(), '--version=0.9.0', `--destination=${dirname(older)}`]);
+      const values = { ...simple, replicaCount: 3 };
+      for (const [release, chart, replicaCount] of [
+        ['through', releasedChart(), 3],
+        ['stopped', CHART, 0],
+      ] as const) {
+        await upgrade(release, older, values);
+        await expect(upgrade(release, CHART, values)).rejects.toThrow(
+          `Upgrade with the chart and the image of ${LAST_RELEASE.replace('keel-', '')} first. Or upgrade with replicaCount=0`,
+        );
+        await upgrade(release, chart, { ...values, replicaCount });
+        await upgrade(release, CHART, values);
       }
     },
   );

@@ -9,12 +9,12 @@ export const SEED = Number(
   process.env.KEEL_FC_SEED || (process.env.KEEL_TEST_ALL === '1' ? Date.now() % 1_000_000 : 1),
 );
 
-/** The releases that had the chart. */
-export const RELEASES = ['0.6.0', '0.7.0'] as const;
+/** The tool with the release from which every upgrade starts. */
+export const LAST_RELEASE = 'keel-0.12.0';
 
-/** Returns the built tree of a release. */
-export const releasedTree = (version: (typeof RELEASES)[number] = '0.6.0'): string =>
-  join(dirname(findProgram(`keel-${version}`) as string), '..');
+/** Returns the built tree of the last release. */
+export const releasedTree = (): string => join(dirname(findProgram(LAST_RELEASE) as string), '..');
+export const releasedChart = (): string => join(releasedTree(), 'deploy/helm/keel');
 
 export type Values = Record<string, any>;
 /** Each row has the choices for one feature. The first one is the most usual. */

@@ -1,6 +1,5 @@
 // @module-tag extended
 /** Drawn pairs of values on a real kube-apiserver, without nodes. sequences.long.test.ts runs such changes with pods. */
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
 import { startTestMember } from '../../../src/testing/index.js';
@@ -8,7 +7,7 @@ import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 import type { Features, Values } from './changes.js';
-import { CHANGEABLE, drawChange, drawChoices, merged, PEER_TLS, releasedTree, SEED, valuesOf } from './changes.js';
+import { CHANGEABLE, drawChange, drawChoices, merged, PEER_TLS, SEED, valuesOf } from './changes.js';
 import { CHART, helm } from './helm.js';
 
 const [RELEASES, PAIRS] = process.env.KEEL_TEST_ALL === '1' ? [15, 20] : [1, 8];
@@ -90,7 +89,7 @@ function expectApplied(values: Values, before: Objects, after: Objects): void {
 
 describe('changes of the chart on kube-apiserver', {
   ...needsSystem('posix'),
-  ...needs('helm', 'kube-apiserver', 'keel-0.6.0'),
+  ...needs('helm', 'kube-apiserver'),
   timeout: 600_000,
 }, () => {
   let store: Awaited<ReturnType<typeof startTestMember>>;
@@ -161,11 +160,8 @@ describe('changes of the chart on kube-apiserver', {
 
   test('refuses the updates in which old and new pods could not work together, and names a way that it accepts', async () => {
     const base = { replicaCount: 3, auth: { token: { type: 'simple' } } };
-    const change = (values: Values, chart = CHART) => upgrade('refused', merged(base, values), chart);
+    const change = (values: Values) => upgrade('refused', merged(base, values));
     const auto = { peer: { secureTransport: true, useAutoTLS: true } };
-    await change({}, join(releasedTree(), 'deploy/helm/keel'));
-    await expect(change({ replicaCount: 1 })).rejects.toThrow('Set replicaCount=3');
-    await expect(change({ replicaCount: 5, auth: auto })).rejects.toThrow('Set replicaCount=3');
     await change({ auth: auto });
     await expect(change({ replicaCount: 5, containerPorts: { peer: 7001 } })).rejects.toThrow('Set replicaCount=3');
     await expect(change({ auth: { peer: PEER_TLS } })).rejects.toThrow('replicaCount=0 first');

@@ -179,7 +179,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     expect(tunables(changed.container)).toEqual([{ name: 'ETCD_AUTO_COMPACTION_RETENTION', value: '0' }]);
   });
 
-  test('compacts adaptively, with a fallback for the image of 0.6.0, unless the user has set a retention', async () => {
+  test('compacts adaptively, unless the user has set a retention', async () => {
     expect((await render({})).env).toMatchObject({
       ETCD_ADAPTIVE_COMPACTION: 'true',
       ETCD_AUTO_COMPACTION_RETENTION: FALLBACK_RETENTION,

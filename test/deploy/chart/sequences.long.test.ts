@@ -2,7 +2,6 @@
  * Drawn upgrades and rollbacks on real kubelets, behind a DNS cache and while a client writes. The tests mostly wait, so they run side by
  * side.
  */
-import { join } from 'node:path';
 import type { TestContext } from 'vitest';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
@@ -12,13 +11,22 @@ import { untilPasses } from '../../support/time/until.js';
 import { skipFor } from '../../support/vitest/tiers.js';
 import { addVolumes, startKubelets } from '../kubelets.js';
 import type { Choices, Values } from './changes.js';
-import { CHANGEABLE, drawChange, drawChoices, merged, RELEASES, releasedTree, SEED, valuesOf } from './changes.js';
+import {
+  CHANGEABLE,
+  drawChange,
+  drawChoices,
+  LAST_RELEASE,
+  merged,
+  releasedChart,
+  releasedTree,
+  SEED,
+  valuesOf,
+} from './changes.js';
 import { CHART } from './helm.js';
 import { PASSWORD, Release, SLOWLY } from './release.js';
 import { imageOfTree } from './tree-image.js';
 
-const problem =
-  clusterProblem() ?? (['helm', 'etcd-3.7', 'keel-0.6.0', 'keel-0.7.0'] as const).map(missingProgram).find(Boolean);
+const problem = clusterProblem() ?? (['helm', 'etcd-3.7', LAST_RELEASE] as const).map(missingProgram).find(Boolean);
 
 /** An upgrade to these values, or a rollback to the revision with this number. */
 type Step = Values | number;
@@ -66,8 +74,8 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
   beforeAll(async () => {
     cluster = await HostCluster.boot(['one', 'two', 'three']);
     const keelImage = imageOfTree(cluster.dir, REPO_ROOT, ['local', 'local-next']);
-    const released = RELEASES.map((version) => imageOfTree(cluster.dir, releasedTree(version), [version]));
-    await startKubelets(cluster, released, { keelImage, cachesDns: true });
+    const released = imageOfTree(cluster.dir, releasedTree(), ['released']);
+    await startKubelets(cluster, [released], { keelImage, cachesDns: true });
     for (const host of cluster.nodes) await addVolumes(cluster, host, 20);
   }, 1_200_000);
 
@@ -109,9 +117,8 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
     ]);
   });
 
-  test.for(RELEASES)('a release of the chart of %s is upgraded with its values, and goes back', (version, context) => {
+  test('the last release is upgraded with its values for TLS, and goes back', (context) => {
     const withTag = (tag: string) => valuesWith({ peerTls: 1, clientTls: 1 }, { replicaCount: 3, keelImage: { tag } });
-    const chart = join(releasedTree(version), 'deploy/helm/keel');
-    return run(`released-${version.replaceAll('.', '-')}`, context, [withTag(version), withTag('local'), 1], chart);
+    return run('released', context, [withTag('released'), withTag('local'), 1], releasedChart());
   });
 });

@@ -15,7 +15,7 @@ ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_
 ETCD_LOG_LEVEL: {{ .Values.logLevel }}
 ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
 {{- if eq (toString .Values.autoCompactionRetention) "adaptive" }}
-{{- /* The image of 0.6.0 obeys only the retention. In later images, any retention but this spelling replaces the adaptive one. */}}
+{{- /* Any retention but this spelling replaces the adaptive one. */}}
 ETCD_ADAPTIVE_COMPACTION: "true"
 ETCD_AUTO_COMPACTION_RETENTION: 0h60m
 {{- else }}

@@ -46,8 +46,7 @@ spec:
         - {{ toJson . }}
         {{- end }}
       envFrom:
-        {{- /* A rollback to the chart of 0.6.0 deletes this ConfigMap while pods still name it. */}}
-        - configMapRef: { name: {{ include "keel.fullname" . }}-defaults, optional: true }
+        - configMapRef: { name: {{ include "keel.fullname" . }}-defaults }
         {{- with .Values.extraEnvVarsCM }}
         - configMapRef: { name: {{ include "keel.render" (list $ .) | quote }} }
         {{- end }}

@@ -48,8 +48,8 @@
 {{- end -}}
 
 {{/*
-Returns the init container of volumePermissions, or nothing. The chart of 0.6.0 ignored that value, so a release may have it in a
-namespace that forbids root. A release that may be running Keel without the container therefore gets it only with `force`.
+Returns the init container of volumePermissions, or nothing. A release may have that value in a namespace that forbids root, where the
+container would keep its pods from starting. A release that may be running Keel without the container therefore gets it only with `force`.
 */}}
 {{- define "keel.volumePermissions" -}}
 {{- $values := .Values.volumePermissions | default dict -}}

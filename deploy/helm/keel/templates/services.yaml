@@ -1,5 +1,4 @@
-{{- $service := deepCopy .Values.service -}}
-{{- range $field, $_ := omit (include "keel.serviceConflicts" . | fromYaml) "type" }}{{ $_ := unset $service $field }}{{ end -}}
+{{- $service := .Values.service -}}
 apiVersion: v1
 kind: Service
 {{ include "keel.metadata" (dict "root" . "annotations" $service.annotations) }}

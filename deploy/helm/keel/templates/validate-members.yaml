@@ -26,13 +26,6 @@
   {{- if and $keepsTls (not $hasOwnFiles) (eq $wasAuto (not $tls.auto)) -}}
     {{- fail (printf "auth.peer.useAutoTLS cannot change while the members run, since old and new pods would refuse each other's certificates. Upgrade with replicaCount=0 first, and then with %d." $before) -}}
   {{- end -}}
-
-  {{- if eq (dig "metadata" "labels" "helm.sh/chart" "" $set) "keel-0.6.0" -}}
-    {{- $losesQuorum := and (lt $after $before) (le $after 2) (le (mul 2 $after) $before) -}}
-    {{- if or $losesQuorum (and (gt $after $before) (ne (first $oldUrl) (first $newUrl))) -}}
-      {{- fail (print "The pods of the chart 0.6.0 cannot follow this change of the members while they are replaced. " $scaleLater) -}}
-    {{- end -}}
-  {{- end -}}
 {{- end -}}
 
 {{- $stages := include "keel.livePeerStages" . | fromJsonArray -}}

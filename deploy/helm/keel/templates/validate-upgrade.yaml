@@ -8,6 +8,14 @@ the upgrade half applied. `helm template` finds no objects, and skips these chec
 {{- $set := lookup "apps/v1" "StatefulSet" $namespace $name -}}
 {{- $recreate := "delete the StatefulSet with --cascade=orphan, which keeps its pods, and upgrade again" -}}
 
+{{- /* Pods of an older chart may not follow a change of the members while they are replaced, which can cost the quorum. */ -}}
+{{- $oldest := "0.12.0" -}}
+{{- with dig "metadata" "labels" "helm.sh/chart" "" $set | regexFind `^keel-\d+\.\d+\.\d+` | trimPrefix "keel-" -}}
+  {{- if and (semverCompare (print "<" $oldest) .) $set.spec.replicas (int $values.replicaCount) -}}
+    {{- fail (printf "The StatefulSet %s is from the chart %s, and running members can be upgraded only from %s or newer. Upgrade with the chart and the image of %s first. Or upgrade with replicaCount=0, wait until the pods are gone, and upgrade with replicaCount=%d." $name . $oldest $oldest (int $set.spec.replicas)) -}}
+  {{- end -}}
+{{- end -}}
+
 {{- with $set.spec -}}
   {{- $byComponent := hasKey .selector.matchLabels "app.kubernetes.io/component" -}}
   {{- if ne $byComponent $values.selectByComponent -}}
@@ -72,10 +80,6 @@ the upgrade half applied. `helm template` finds no objects, and skips these chec
   {{- end -}}
 {{- end -}}
 
-{{- /* The chart of 0.6.0 ignored these values, and its releases must upgrade with them. They get a warning in the notes. */ -}}
-{{- $wereIgnored := eq (dig "metadata" "labels" "helm.sh/chart" "" $set) "keel-0.6.0" | ternary (list "clusterIP" "loadBalancerClass") list -}}
 {{- range $field, $live := include "keel.serviceConflicts" . | fromYaml -}}
-  {{- if not (has $field $wereIgnored) -}}
-    {{- fail (printf "service.%s cannot change in the Service %s. Set it to %q, or delete the Service and upgrade again." $field $name $live) -}}
-  {{- end -}}
+  {{- fail (printf "service.%s cannot change in the Service %s. Set it to %q, or delete the Service and upgrade again." $field $name $live) -}}
 {{- end -}}

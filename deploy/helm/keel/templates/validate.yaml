@@ -5,7 +5,7 @@
 {{- if not (or $values.restore $values.backup) -}}
   {{- fail "The chart's default values are missing. Upgrade with --reset-then-reuse-values instead of --reuse-values." -}}
 {{- end -}}
-{{- /* Helm drops the default of a value that is null, and a template cannot read values.yaml. Releases of 0.6.0 may lack the first two. */ -}}
+{{- /* Helm drops the default of a value that is null, and a template cannot read values.yaml. */ -}}
 {{- with $values.service }}{{ $_ := merge . (dict "type" "ClusterIP") }}{{ end -}}
 {{- if and $values.auth (not $values.auth.token) -}}
   {{- $_ := set $values.auth "token" (dict "enabled" true "privateKey" (dict "filename" "jwt-token.pem") "signMethod" "RS256" "ttl" "10m") -}}
