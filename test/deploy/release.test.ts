@@ -37,7 +37,9 @@ describe('npm run release', needs('helm', 'docker-registry'), () => {
     const pulled = join(testFolder(), `keel-${KEEL_VERSION}.tgz`);
     run(helm, 'pull', `oci://${registry}/charts/keel`, '--plain-http', `--destination=${dirname(pulled)}`);
     expect(readFileSync(pulled)).toEqual(readFileSync(join(out, `keel-chart-${KEEL_VERSION}.tgz`)));
-    const images = [...run(helm, 'template', 'store', pulled).matchAll(/ image: "?([^"\s]+)/g)].map(([, name]) => name);
+    const images = [
+      ...run(helm, 'template', 'store', pulled, '--set=networkPolicy.enabled=true').matchAll(/ image: "?([^"\s]+)/g),
+    ].map(([, name]) => name);
     expect(new Set(images)).toEqual(new Set([`${registry}/keel:${KEEL_VERSION}`]));
   });
 

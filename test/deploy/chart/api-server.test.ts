@@ -5,13 +5,13 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../../src/testing/index.js';
-import { findProgram, REPO_ROOT } from '../../support/programs/binaries.js';
+import { REPO_ROOT } from '../../support/programs/binaries.js';
 import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 import { LAST_RELEASE, releasedChart } from './changes.js';
 import { operatorCrds } from './crds.js';
-import { CHART, ETCD_CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
+import { CHART, ETCD_CHART, helm, objectsIn, parentChart, kubectl as runKubectl, temporaryFolder } from './helm.js';
 
 const on = { enabled: true };
 const tls = (values: object) => ({
@@ -31,7 +31,7 @@ const MAIN_VALUES: Record<string, any>[][] = [
   ],
   [{}, { backup }, { backup, restore: { ...on, time: '2026-01-01T10:00:00Z', identitySecret: 'key' } }],
   [{}, { metrics: { serviceMonitor: on, prometheusRule: on, dashboard: on } }],
-  [{}, { networkPolicy: on }],
+  [{ networkPolicy: { enabled: false } }, { networkPolicy: on }],
 ];
 
 const helper = {
@@ -44,6 +44,7 @@ const OTHER_VALUES = [
     persistence: { enabled: false },
     auth: tls({ useAutoTLS: true }),
     serviceAccount: { create: false },
+    networkPolicy: on,
   },
   {
     keelImage: { repository: 'images.test:5000/keel', tag: 20260101, pullSecrets: ['one'] },
@@ -104,12 +105,7 @@ describe('the Helm chart on kube-apiserver', {
     await store?.stop();
   });
 
-  async function kubectl(args: readonly string[], input?: string): Promise<string> {
-    const env = { KUBECONFIG: server.kubeconfig(), HOME: temporaryFolder() };
-    const running = promisify(execFile)(findProgram('kubectl') as string, args, { env });
-    running.child.stdin?.end(input);
-    return (await running).stdout;
-  }
+  const kubectl = (args: readonly string[], input?: string) => runKubectl(args, server.kubeconfig(), input);
   const upgrade = (release: string, chart: string, values: object, ...args: string[]) =>
     helm(['upgrade', '--install', release, chart, ...args], values, server.kubeconfig());
   const secret = async (name: string) =>
@@ -164,7 +160,10 @@ describe('the Helm chart on kube-apiserver', {
 
   test('cannot overwrite its random password when the output of helm template is applied again', async () => {
     const apply = async (values: object) =>
-      kubectl(['apply', '--filename=-'], await helm(['template', 'applied', CHART, '--skip-tests'], values));
+      kubectl(
+        ['apply', '--filename=-'],
+        await helm(['template', 'applied', CHART, '--skip-tests'], { ...values, networkPolicy: on }),
+      );
     await apply({});
     const before = await secret('applied-etcd');
     await expect(apply({})).rejects.toThrow('immutable');

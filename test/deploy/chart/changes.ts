@@ -34,7 +34,7 @@ export const PEER_TLS = { ...CLIENT_TLS, enableAuthentication: true, allowedComm
 /** Every change among these choices has to work, also without the chart's checks. */
 export const CHANGEABLE: Features = {
   size: [1, 3, 2, 5].map((replicaCount) => ({ replicaCount })),
-  peerTls: [{}, { auth: { peer: PEER_TLS } }],
+  peerTls: [{ secureTransport: false }, PEER_TLS].map((peer) => ({ auth: { peer } })),
   clientTls: [{}, { auth: { client: CLIENT_TLS } }],
   image: ['local', 'local-next'].map((tag) => ({ keelImage: { tag } })),
   memory: ['512Mi', '384Mi'].map((memory) => ({ resources: { limits: { memory } } })),

@@ -21,6 +21,13 @@ export async function helm(args: readonly string[], values?: object, kubeconfig 
   return (await running).stdout;
 }
 
+export async function kubectl(args: readonly string[], kubeconfig: string, input?: string): Promise<string> {
+  const env = { KUBECONFIG: kubeconfig, HOME: temporaryFolder() };
+  const running = promisify(execFile)(findProgram('kubectl') as string, args, { env, maxBuffer: 256 * 1024 * 1024 });
+  running.child.stdin?.end(input);
+  return (await running).stdout;
+}
+
 /** Parses Helm's output. An object that occurs several times is returned once. */
 export function objectsIn(manifest: string): any[] {
   const documents = manifest.split(/^---\n# Source: .*\n/m).map((text) => text.trim());

@@ -138,12 +138,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     const second = await release.members();
     expect(Object.keys(first).filter((name) => first[name] !== second[name])).toEqual(['app-etcd-2']);
 
-    await release.underLoad('uninstall and reinstall', async () => {
-      await release.helm('uninstall app');
-      await untilPasses(async () => expect(await release.pods()).toEqual([]), SLOWLY);
-      await release.upgrade({});
-    });
-    expect(await release.members()).toEqual(second);
+    await release.reinstall();
 
     const stopped = Date.now();
     await release.underLoad('lost quorum', async () => {
@@ -258,7 +253,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     await startEtcd(release, 'apply');
     await release.underLoad('etcd to Keel', async () => {
       const token = { privateKey: { existingSecret: 'app-etcd-jwt-token' } };
-      await release.apply({ auth: { rbac: { rootPassword: PASSWORD }, token } });
+      await release.apply({ auth: { rbac: { rootPassword: PASSWORD }, token }, networkPolicy: { enabled: true } });
       for (const name of [podName(2), podName(1)]) {
         const state = () =>
           release.kubectl(
@@ -293,7 +288,7 @@ describe('the Helm chart on real kubelets', { ...skipFor(problem), concurrent: t
     const release = await releaseIn('applied', context);
     await release.secure(false);
     const { auth } = release.values;
-    await release.apply({ replicaCount: 1, auth: { ...auth, peer: {} } });
+    await release.apply({ replicaCount: 1, auth: { ...auth, peer: {} }, networkPolicy: { enabled: true } });
     await release.startWriter();
     expect(
       await release.kubectl(`exec app-etcd-0 -- etcdctl --user root:${PASSWORD} --command-timeout 60s get written/0`),

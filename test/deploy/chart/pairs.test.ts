@@ -43,6 +43,7 @@ const REFUSABLE: Features = {
 const FEATURES: Features = {
   ...CHANGEABLE,
   ...REFUSABLE,
+  peerTls: [...CHANGEABLE.peerTls!, { auth: { peer: { secureTransport: true } } }],
   budget: [{}, { create: false }, { minAvailable: '51%' }].map((pdb) => ({ pdb })),
   strategy: [{}, { updateStrategy: { type: 'OnDelete' } }],
   probes: [{}, { livenessProbe: { enabled: false }, readinessProbe: { periodSeconds: 5 } }],
@@ -72,7 +73,7 @@ function expectApplied(values: Values, before: Objects, after: Objects): void {
   expect(containers[0]).toMatchObject({ image: `keel:${values.keelImage.tag}`, resources: values.resources });
 
   const url = containers[0].env.find(({ name }: any) => name === 'ETCD_INITIAL_ADVERTISE_PEER_URLS').value;
-  expect(url.startsWith('https:')).toBe(values.auth.peer !== undefined);
+  expect(url.startsWith('https:')).toBe(values.auth.peer.secureTransport);
   const pods = Array.from({ length: values.replicaCount }, (_, n) => `${set.metadata.name}-${n}`);
   const list = after.configmaps.find(({ data }) => data?.members).data.members;
   expect(list.match(/^\S+=\S+$/gm)).toEqual(pods.map((pod) => `${pod}=${url.replace('$(MY_POD_NAME)', pod)}`));
@@ -142,7 +143,9 @@ describe('changes of the chart on kube-apiserver', {
           const isRefusable = Object.keys(REFUSABLE).some((name) => next[name] !== choices[name]);
           // Without volumes, a shrink to one member loses all data if that member's pod is replaced too.
           const mayLoseData = to.persistence.enabled === false && from.replicaCount > 1 && to.replicaCount === 1;
-          expect(isRefusable || mayLoseData, `${error} ${pair}`).toBe(true);
+          // Old and new pods may be unable to trust each other in a move to or from the generated certificate.
+          const isMove = [from, to].every(({ auth }) => auth.peer.secureTransport) && next.peerTls !== choices.peerTls;
+          expect(isRefusable || mayLoseData || isMove, `${error} ${pair}`).toBe(true);
           continue;
         }
         expectApplied(to, before, after);

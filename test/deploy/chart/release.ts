@@ -188,6 +188,17 @@ export class Release {
     console.log(`${this.#namespace}, ${title}: ${await this.writer.summary(since)}`);
   }
 
+  /** Uninstalls the release under load, and installs this chart on its volumes. The members must stay the same. */
+  async reinstall(): Promise<void> {
+    const before = await this.members();
+    await this.underLoad('uninstall and reinstall', async () => {
+      await this.helm('uninstall app');
+      await untilPasses(async () => expect(await this.pods()).toEqual([]), SLOWLY);
+      await this.upgrade({});
+    });
+    expect(await this.members()).toEqual(before);
+  }
+
   /** Returns the pods' states and the ends of their logs, for a test that failed. */
   async report(): Promise<string> {
     const tails = `tail -n 30 /var/log/pods/${this.#namespace}_*/*/*.log 2>/dev/null || true`;

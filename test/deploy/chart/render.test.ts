@@ -12,9 +12,13 @@ import { ALERTS_FILE } from '../monitoring.js';
 import { CHART, helm, objectsIn, parentChart, temporaryFolder } from './helm.js';
 
 const RECIPIENT = `age1${'q'.repeat(58)}`;
+/** Without a cluster, the chart asks how the peer port is protected. */
+const CHOSEN = { networkPolicy: { enabled: true } };
 
 async function render(values: object, ...args: string[]) {
-  const objects = objectsIn(await helm(['template', 'app', CHART, '--namespace=store', ...args], values));
+  const objects = objectsIn(
+    await helm(['template', 'app', CHART, '--namespace=store', ...args], { ...CHOSEN, ...values }),
+  );
   const find = (kind: string, name = 'app-etcd') =>
     objects.find((one) => one.kind === kind && one.metadata.name === name);
   const { spec } = find('StatefulSet');
@@ -32,7 +36,7 @@ async function render(values: object, ...args: string[]) {
 }
 
 async function valuesWithoutEffect(values: object): Promise<string[]> {
-  const output = await helm(['install', 'app', CHART, '--dry-run=client'], values);
+  const output = await helm(['install', 'app', CHART, '--dry-run=client'], { ...CHOSEN, ...values });
   return output.split(/have no effect.*/)[1]?.match(/\S+/g) ?? [];
 }
 
@@ -41,7 +45,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     expect(await helm(['lint', '--strict', CHART])).toContain('0 chart(s) failed');
   });
 
-  test('has no start script, no access to the Kubernetes API, and no hook but its test', async () => {
+  test('has no start script, no access to the Kubernetes API, and with helm template no hook but its test', async () => {
     const { objects, pod, container } = await render({});
     expect(container.command[0]).toBe('etcd');
     expect(pod.initContainers).toBeUndefined();
@@ -88,7 +92,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
   ])("gives Bitnami's names to the release %s with %j under the alias etcd", async (release, etcd, name, parent) => {
     const names = ['.Subcharts.etcd', '.'].map((context) => `{{ include "common.names.fullname" ${context} }}`);
     const chart = await parentChart(['etcd'], `{ kind: Names, metadata: { name: ${names.join(' ')} } }`);
-    const objects = objectsIn(await helm(['template', release, chart], { etcd }));
+    const objects = objectsIn(await helm(['template', release, chart], { etcd: { ...CHOSEN, ...etcd } }));
     expect(objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual(
       expect.arrayContaining([
         `Names ${name} ${parent}`,
@@ -144,10 +148,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
       ETCD_LOG_LEVEL: 'warn',
       ETCD_ADVERTISE_CLIENT_URLS: expect.stringContaining(',http://app-etcd.store.svc.example.test:12379'),
     });
-    expect(find('Service').spec.ports).toEqual([
-      { name: 'client', port: 12379, targetPort: 'client' },
-      { name: 'peer', port: 12380, targetPort: 'peer' },
-    ]);
+    expect(find('Service').spec.ports).toEqual([{ name: 'client', port: 12379, targetPort: 'client' }]);
     expect(spec.volumeClaimTemplates[0].spec).toMatchObject({
       storageClassName: 'fast',
       resources: { requests: { storage: '3Gi' } },
@@ -248,7 +249,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
 
   test('warns of a certificate and a password that are given but not turned on', async () => {
     const auth = { client: { existingSecret: 'tls' }, rbac: { create: false, rootPassword: 'secret' } };
-    const output = await helm(['install', 'app', CHART, '--dry-run=client'], { auth });
+    const output = await helm(['install', 'app', CHART, '--dry-run=client'], { ...CHOSEN, auth });
     expect(output).toContain('The client port has no TLS');
     expect(output).toContain("Root's password is not used");
   });
@@ -262,7 +263,11 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     const call =
       'include "keel.unusedValues" (dict "used" (include "keel.usedKeys" . | fromYaml) "values" (omit .Values "etcd") "prefix" "")';
     const chart = await parentChart(['etcd'], `unused: {{ ${call} }}`);
-    const output = await helm(['template', chart, '--show-only=templates/own.yaml'], { ...all, unknown: 'set' });
+    const output = await helm(['template', chart, '--show-only=templates/own.yaml'], {
+      ...all,
+      etcd: CHOSEN,
+      unknown: 'set',
+    });
     expect(parse(output)).toEqual({ unused: 'unknown' });
   });
 
@@ -354,7 +359,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
   test('says what is missing in a copy that has lost its links', async () => {
     const copy = temporaryFolder();
     cpSync(CHART, copy, { recursive: true, filter: (path) => path !== join(CHART, 'files') });
-    await expect(helm(['template', copy, '--set=metrics.dashboard.enabled=true'])).rejects.toThrow(
+    await expect(helm(['template', copy, '--set=metrics.dashboard.enabled=true'], CHOSEN)).rejects.toThrow(
       'lacks files/dashboard.json',
     );
   });

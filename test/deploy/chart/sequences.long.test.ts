@@ -17,6 +17,7 @@ import {
   drawChoices,
   LAST_RELEASE,
   merged,
+  PEER_TLS,
   releasedChart,
   releasedTree,
   SEED,
@@ -46,7 +47,7 @@ const valuesWith = (choices: Choices, more: Values = {}): Values =>
   merged(valuesOf(CHANGEABLE, choices), { ...COMMON, ...more });
 
 const shapeOf = ({ replicaCount, auth }: Values): string =>
-  `${replicaCount} ${auth.peer ? 'with' : 'without'} peer TLS`;
+  `${replicaCount} ${auth.peer.secureTransport === false ? 'without' : 'with'} peer TLS`;
 
 /** Draws an installation, two upgrades and a rollback, which comes between the upgrades or after them. */
 function drawSequence(rng: Rng): [Values, ...Step[]] {
@@ -61,8 +62,12 @@ async function expectWantedMembers(release: Release): Promise<void> {
   const { replicaCount, keelImage, auth } = release.values;
   const images = (await release.pods()).map(({ spec }) => spec.containers[0].image);
   expect(images).toEqual(Array(replicaCount).fill(`keel:${keelImage.tag}`));
+  await expectPeerUrls(release, auth.peer.secureTransport === false ? 'http' : 'https');
+}
+
+async function expectPeerUrls(release: Release, scheme: string): Promise<void> {
   const schemes = async () => (await release.etcdctl(0, 'member list')).match(/https?(?=:\S+:2380)/g);
-  const wanted = Array(replicaCount).fill(auth.peer ? 'https' : 'http');
+  const wanted = Array(release.values.replicaCount).fill(scheme);
   await untilPasses(async () => expect(await schemes()).toEqual(wanted), SLOWLY);
 }
 
@@ -110,11 +115,48 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
   test("one member gets the manual's values for production, is rolled back, and gets them again", (context) => {
     const production = { replicaCount: 3, podAntiAffinityPreset: 'hard' };
     return run('manual', context, [
-      valuesWith({}),
+      merged(valuesWith({}), { auth: { peer: { secureTransport: '' } } }),
       valuesWith({ peerTls: 1, clientTls: 1, policy: 1 }, production),
       1,
       2,
     ]);
+  });
+
+  test("is installed, scaled, upgraded, rolled back, moved to the operator's certificates and installed again", async (context) => {
+    async function start(namespace: string, values: Values, chart = CHART): Promise<Release> {
+      const release = await Release.create(cluster, namespace, context);
+      await release.secure();
+      await release.upgrade({ ...COMMON, ...values }, chart);
+      await release.startWriter();
+      return release;
+    }
+    async function fromNothing(): Promise<void> {
+      const release = await start('new', { replicaCount: 1 });
+      await release.underLoad('1 to 3', () => release.upgrade({ replicaCount: 3 }));
+      await expectPeerUrls(release, 'https');
+      await release.reinstall();
+      await release.underLoad("to the operator's certificates", () =>
+        release.upgrade({ auth: { ...COMMON.auth, peer: PEER_TLS } }),
+      );
+      await release.underLoad('without the generated CA', () => release.upgrade({}));
+      expect(JSON.stringify(await release.pods())).not.toMatch(/generated-peer-tls|peer-trust/);
+    }
+    async function fromLastRelease(): Promise<void> {
+      const release = await start('old', { replicaCount: 3, keelImage: { tag: 'released' } }, releasedChart());
+      const policies = () => release.kubectl('get networkpolicies -o jsonpath={..metadata.name}');
+      await release.underLoad('upgrade', () => release.upgrade({ keelImage: { tag: 'local' } }));
+      await expectPeerUrls(release, 'http');
+      expect(await policies()).toBe('app-etcd-peer-port');
+      await release.underLoad('rollback', () => release.helm('rollback app'));
+      expect((await release.pods()).map(({ spec }) => spec.containers[0].image)).toEqual(
+        Array(3).fill('keel:released'),
+      );
+      await release.reinstall();
+      await expectPeerUrls(release, 'http');
+      expect(await policies()).toBe('app-etcd-peer-port');
+    }
+    // An upgraded release has no generated certificates to move from, so two releases run side by side.
+    await Promise.all([fromNothing(), fromLastRelease()]);
   });
 
   test('the last release is upgraded with its values for TLS, and goes back', (context) => {
