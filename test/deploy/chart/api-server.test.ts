@@ -13,6 +13,8 @@ import { LAST_RELEASE, releasedChart } from './changes.js';
 import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, kubectl as runKubectl, temporaryFolder } from './helm.js';
 
+const POLICIES = '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies';
+
 const on = { enabled: true };
 const tls = (values: object) => ({
   client: { secureTransport: true, ...values },
@@ -112,8 +114,7 @@ describe('the Helm chart on kube-apiserver', {
     (await server.call('GET', `/api/v1/namespaces/default/secrets/${name}`)).body.data;
   const statefulSet = async (name: string) =>
     (await server.call('GET', `/apis/apps/v1/namespaces/default/statefulsets/${name}`)).body;
-  const hasPolicy = async (name: string) =>
-    (await server.call('GET', `/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/${name}`)).status === 200;
+  const hasPolicy = async (name: string) => (await server.call('GET', `${POLICIES}/${name}`)).status === 200;
 
   test('passes a dry run with each combination of its main values, under the restricted Pod Security Standard', async () => {
     for (const crd of operatorCrds()) await kubectl(['create', '--filename=-'], JSON.stringify(crd));
@@ -162,7 +163,7 @@ describe('the Helm chart on kube-apiserver', {
     const apply = async (values: object) =>
       kubectl(
         ['apply', '--filename=-'],
-        await helm(['template', 'applied', CHART, '--skip-tests'], { ...values, networkPolicy: on }),
+        await helm(['template', 'applied', CHART, '--skip-tests'], { ...values, networkPolicy: { enabled: false } }),
       );
     await apply({});
     const before = await secret('applied-etcd');
@@ -180,6 +181,8 @@ describe('the Helm chart on kube-apiserver', {
       hasPolicy: true,
     };
     await upgrade('twelve', ETCD_CHART, values);
+    // Beside this policy, the other releases in the namespace would have to choose theirs.
+    onTestFinished(async () => void (await server.call('DELETE', `${POLICIES}/twelve-etcd`)));
     const { uid } = (await statefulSet('twelve-etcd')).metadata;
     await upgrade('twelve', CHART, { replicaCount: 3 });
     const { metadata, spec } = await statefulSet('twelve-etcd');
@@ -250,7 +253,8 @@ describe('the Helm chart on kube-apiserver', {
         },
       });
     const helmTest = async (ETCDCTL_USER = '') => {
-      const [pod] = objectsIn(await helm(['get', 'hooks', 'auth'], undefined, server.kubeconfig()));
+      const hooks = objectsIn(await helm(['get', 'hooks', 'auth'], undefined, server.kubeconfig()));
+      const pod = hooks.find(({ kind }) => kind === 'Pod');
       return shell(pod.spec.containers[0].command.at(-1), { ETCDCTL_USER }).then(
         () => 'passed',
         ({ stdout }) => stdout,

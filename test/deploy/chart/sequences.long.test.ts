@@ -132,6 +132,7 @@ describe('changes of the chart on real kubelets', { ...skipFor(problem), concurr
     }
     async function fromNothing(): Promise<void> {
       const release = await start('new', { replicaCount: 1 });
+      expect(await release.helm('test app --logs')).toMatch(/^written$/m);
       await release.underLoad('1 to 3', () => release.upgrade({ replicaCount: 3 }));
       await expectPeerUrls(release, 'https');
       await release.reinstall();
