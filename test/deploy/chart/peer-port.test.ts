@@ -162,9 +162,9 @@ describe('the peer port of the Helm chart', {
     await expect(release.upgrade(OWN)).rejects.toThrow('The Secret keel-tls has no certificate in tls.crt');
     await release.create('Secret', 'keel-tls', { stringData: OWN_FILES });
     await expect(release.upgrade({ ...OWN, replicaCount: 1 })).rejects.toThrow('Set replicaCount=3');
-    await expect(release.upgrade(merged(OWN, { auth: { peer: { enableAuthentication: false } } }))).rejects.toThrow(
-      'Set auth.peer.enableAuthentication',
-    );
+    await expect(
+      release.upgrade(merged(OWN, { auth: { peer: { enableAuthentication: false, allowedCommonName: '' } } })),
+    ).rejects.toThrow('Set auth.peer.enableAuthentication');
 
     expect(await release.upgrade(OWN)).toContain('run this upgrade again');
     const newPod = await release.pod();

@@ -287,6 +287,15 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ['restore.time=2026-01-01T10:00:00', 'time'],
     [`restore.enabled=true,backup.url=s3://bucket,backup.encryptTo=${RECIPIENT}`, 'needs restore.identitySecret'],
     ['auth.peer.secureTransport=true', 'Set auth.peer.existingSecret or certManager.enabled'],
+    ['auth.client.enableAuthentication=true', 'auth.client.enableAuthentication would protect nothing'],
+    [
+      'auth.peer.secureTransport=true,auth.peer.useAutoTLS=true,auth.peer.enableAuthentication=true',
+      'would protect nothing',
+    ],
+    [
+      'auth.peer.secureTransport=true,auth.peer.existingSecret=tls,auth.peer.allowedCommonName=a',
+      'would protect nothing',
+    ],
     ['certManager.enabled=true', 'certManager.issuerRef.name'],
     ['certManager.enabled=true,certManager.issuerRef.name=ca', 'no port would use its certificate'],
     ['auth.token.type=jwt,auth.token.signMethod=ES256', 'makes only RSA keys'],

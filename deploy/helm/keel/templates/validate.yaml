@@ -69,6 +69,14 @@
   {{- fail "certManager.enabled needs the name of an issuer in certManager.issuerRef.name." -}}
 {{- end -}}
 
+{{- range $port := list "client" "peer" -}}
+  {{- range list "enableAuthentication" "allowedCommonName" -}}
+    {{- if and (get (get $values.auth $port) .) (not (include "keel.tls" (list $ $port) | fromYaml).mutual) -}}
+      {{- fail (printf "auth.%[1]s.%[2]s would protect nothing, because the %[1]s port checks no certificates. Remove it, or set both auth.%[1]s.secureTransport and auth.%[1]s.enableAuthentication, with a certificate from a CA." $port .) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+
 {{- if and $values.backup.encryptTo (not $values.backup.url) -}}
   {{- fail "backup.encryptTo is set, but there is no backup without backup.url." -}}
 {{- end -}}
