@@ -6,10 +6,11 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestMember } from '../../../src/testing/index.js';
 import { REPO_ROOT } from '../../support/programs/binaries.js';
+import { PREVIOUS_VERSION } from '../../support/releases/versions.js';
 import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
-import { LAST_RELEASE, releasedChart } from './changes.js';
+import { releasedChart } from './changes.js';
 import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, kubectl as runKubectl, temporaryFolder } from './helm.js';
 
@@ -291,7 +292,7 @@ describe('the Helm chart on kube-apiserver', {
 
   test(
     'upgrades the last release with its values, needs no root for it, and goes back',
-    needs(LAST_RELEASE),
+    needs('keel-previous'),
     async () => {
       const values = { ...simple, service: { type: 'NodePort' }, commonLabels: { 'app.kubernetes.io/name': 'shop' } };
       await upgrade('last', releasedChart(), values);
@@ -308,7 +309,7 @@ describe('the Helm chart on kube-apiserver', {
 
   test(
     'refuses to upgrade the running pods of an older chart, and takes both ways that it names',
-    needs(LAST_RELEASE),
+    needs('keel-previous'),
     async () => {
       const older = join(temporaryFolder(), 'keel-0.9.0.tgz');
       await helm(['package', releasedChart(), '--version=0.9.0', `--destination=${dirname(older)}`]);
@@ -319,7 +320,7 @@ describe('the Helm chart on kube-apiserver', {
       ] as const) {
         await upgrade(release, older, values);
         await expect(upgrade(release, CHART, values)).rejects.toThrow(
-          `Upgrade with the chart and the image of ${LAST_RELEASE.replace('keel-', '')} first. Or upgrade with replicaCount=0`,
+          `Upgrade with the chart and the image of ${PREVIOUS_VERSION} first. Or upgrade with replicaCount=0`,
         );
         await upgrade(release, chart, { ...values, replicaCount });
         await upgrade(release, CHART, values);

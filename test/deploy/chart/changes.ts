@@ -9,11 +9,8 @@ export const SEED = Number(
   process.env.KEEL_FC_SEED || (process.env.KEEL_TEST_ALL === '1' ? Date.now() % 1_000_000 : 1),
 );
 
-/** The tool with the release from which every upgrade starts. */
-export const LAST_RELEASE = 'keel-0.12.0';
-
 /** Returns the built tree of the last release. */
-export const releasedTree = (): string => join(dirname(findProgram(LAST_RELEASE) as string), '..');
+export const releasedTree = (): string => join(dirname(findProgram('keel-previous') as string), '..');
 export const releasedChart = (): string => join(releasedTree(), 'deploy/helm/keel');
 
 export type Values = Record<string, any>;

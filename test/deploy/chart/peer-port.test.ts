@@ -16,7 +16,7 @@ import { isAnswered, pemsOf } from '../../support/tls/ends.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 import type { Values } from './changes.js';
-import { LAST_RELEASE, merged, PEER_TLS, releasedChart } from './changes.js';
+import { merged, PEER_TLS, releasedChart } from './changes.js';
 import { CHART, helm, kubectl, objectsIn, temporaryFolder } from './helm.js';
 
 const YEAR_MS = 365.25 * 86_400_000;
@@ -103,7 +103,7 @@ function isOpenToAll({ ingress }: any, number: number, wanted = 'TCP'): boolean 
 
 describe('the peer port of the Helm chart', {
   ...needsSystem('posix'),
-  ...needs('helm', 'kubectl', LAST_RELEASE),
+  ...needs('helm', 'kubectl', 'keel-previous'),
   timeout: 300_000,
 }, () => {
   beforeAll(async () => {

@@ -15,7 +15,6 @@ import {
   CHANGEABLE,
   drawChange,
   drawChoices,
-  LAST_RELEASE,
   merged,
   PEER_TLS,
   releasedChart,
@@ -27,7 +26,7 @@ import { CHART } from './helm.js';
 import { PASSWORD, Release, SLOWLY } from './release.js';
 import { imageOfTree } from './tree-image.js';
 
-const problem = clusterProblem() ?? (['helm', 'etcd-3.7', LAST_RELEASE] as const).map(missingProgram).find(Boolean);
+const problem = clusterProblem() ?? (['helm', 'etcd-3.7', 'keel-previous'] as const).map(missingProgram).find(Boolean);
 
 /** An upgrade to these values, or a rollback to the revision with this number. */
 type Step = Values | number;
