@@ -21,6 +21,8 @@ def with_etcd3():
     host, port = endpoint.split(":")
     # This library fails if it has a password while authentication is off.
     client = etcd3.client(host, int(port), user=user or None, password=password or None)
+    # It sends the token twice, once as call credentials, which today's gRPC allows only with TLS.
+    client.call_credentials = client.watcher._credentials = None
     lease = client.lease(20)
     client.put("/service/leases/python", "", lease)
     client.add_watch_callback(key, on_response)
