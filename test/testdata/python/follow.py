@@ -39,8 +39,9 @@ def with_patroni():
     """Does what Patroni's main loop does with its store. It reads a cache, which its watch keeps current."""
     from patroni.dcs.etcd3 import Etcd3
 
-    timing = {"ttl": 20, "loop_wait": 1, "retry_timeout": 5}
-    store = Etcd3({"scope": "app", "name": "patroni", "host": endpoint, "username": user, "password": password, **timing})
+    # Without use_proxies, Patroni 3.0 lists the members before it logs in, which etcd 3.7 and Keel reject.
+    options = {"ttl": 20, "loop_wait": 1, "retry_timeout": 5, "use_proxies": True}
+    store = Etcd3({"scope": "app", "name": "patroni", "host": endpoint, "username": user, "password": password, **options})
     shown = None
     store.touch_member({})
     say("created")
