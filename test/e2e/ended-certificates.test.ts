@@ -68,6 +68,7 @@ test('each kind of connection of a client ends within 15 s after its certificate
   const stolen = ca.issue('stolen', {});
   const [ofStolen, ofKept] = [await openAll(stolen), await openAll(ca.issue('kept', {}))];
   ca.revoke('crl', [text(stolen.cert)]);
+  // The time limit is the subject.
   await until(
     () => ofStolen.length === 5,
     () => `all to end, and not only ${ofStolen}`,

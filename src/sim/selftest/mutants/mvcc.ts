@@ -43,8 +43,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-stream.js',
-        from: "return watcher.state === 'live' && revision >= watcher.startRev && revision + 1 >= watcher.next;",
-        to: 'return true;',
+        from: "watcher.state === 'live' && !watcher.isPaused && revision >= watcher.startRev && revision + 1 >= watcher.next",
+        to: 'true',
       },
     ],
   },
