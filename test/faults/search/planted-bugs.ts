@@ -105,7 +105,7 @@ const tuning = [
     'Math.max(watcher.next, upTo + 1)',
     'Math.max(watcher.next, upTo)',
   ),
-  bug('watch-cancel-ignored', 'rpc/services/watch', 'this.#watchers.cancel(id, reason);', ''),
+  bug('watch-cancel-ignored', 'rpc/services/watch', 'this.#watchers.cancel(id, reason, compactRevision);', ''),
   bug('put-keeps-old-lease', 'mvcc/write-txn', 'if (live) leases.detach(key);', ''),
   bug('renewal-does-not-extend', 'lease/lessor', 'Math.max(lease.expiry, from + this.#lifeMs(lease))', 'lease.expiry'),
   bug('expired-lease-is-renewed', 'lease/lessor', "if (lease.expiry <= now) return 'expired-pending-revoke';", ''),

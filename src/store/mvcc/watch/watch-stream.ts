@@ -2,7 +2,7 @@ import type { WatchCreateRequest, WatchId } from '../../../base/wire/watch.js';
 import type { Keyspace } from '../keyspace.js';
 import type { WatchPart, WatchSink, WatchStreamOptions } from '../types.js';
 import type { Roster } from './roster.js';
-import { canceledPart, createdPart, progressPart, refusedPart } from './watch-part.js';
+import { canceledPart, compactedPart, createdPart, progressPart, refusedPart } from './watch-part.js';
 import type { WatcherStream } from './watcher.js';
 import { Watcher, watchKeyOf } from './watcher.js';
 
@@ -91,13 +91,24 @@ export class WatchStream implements WatcherStream {
     if (!this.closed) this.send(refusedPart(this.#hub.space.currentRev, reason));
   }
 
-  /** Cancels a watcher. An unknown id gets no response. @param reason set if the server, not the client, cancels the watcher */
-  cancel(watchId: WatchId, reason = ''): void {
+  /** Refuses a create as a compaction at its start would: it is created, and then cancelled. */
+  refuseAsCompacted({ watchId, startRevision }: WatchCreateRequest, reason: string): void {
+    const id = watchId === 0 ? this.#takeId() : watchId;
+    this.send(createdPart(id, this.#hub.space.currentRev));
+    this.send({ ...compactedPart(id, startRevision), cancelReason: reason });
+  }
+
+  /**
+   * Cancels a watcher. An unknown id gets no response.
+   * @param reason set if the server, not the client, cancels the watcher
+   * @param compactRevision set to report the cancellation as that of a compaction
+   */
+  cancel(watchId: WatchId, reason = '', compactRevision = 0): void {
     const watcher = this.watchers.get(watchId);
     if (watcher === undefined) return;
     this.#stop(watcher);
     this.watchers.delete(watchId);
-    this.send(canceledPart(watchId, this.#hub.space.currentRev, reason));
+    this.send({ ...canceledPart(watchId, this.#hub.space.currentRev, reason), compactRevision });
   }
 
   /** Answers a progress request, but only if everything up to the current revision was sent on this stream (W7). */

@@ -30,6 +30,17 @@ function reasonOf({ code, message }: Status): string {
 }
 
 /**
+ * Whether a watcher may be one of `etcd grpc-proxy`, which asks for these options and, unlike etcd's Go client, names no API version.
+ * The proxy puts the watchers of all its clients on one stream, with the token of the first client, and never logs in again. It passes on
+ * no cancellation but that of a compaction. So a watcher that loses its access is reported as compacted at its position, or the proxy's
+ * clients would wait for ever.
+ */
+function mayBeProxied(call: StreamCall, { prevKv, progressNotify }: Watcher | WatchCreateRequest): boolean {
+  const isGo = call.metadata('user-agent')?.includes('grpc-go/') === true;
+  return prevKv && progressNotify && isGo && call.metadata('client-api-version') === undefined;
+}
+
+/**
  * Watch stream with any number of watchers. Decodes requests for the store's watchers. A failed
  * create does not end the stream, nor does the client's half-close.
  *
@@ -103,7 +114,10 @@ class WatchCall implements StreamHandlers {
         this.#call.trace?.served(statusOf(err));
         // The stream is about to lose watchers. Ending it now lets the client create this watcher too after its new login.
         if (this.#access.hasPaused && needsLogin(err)) return this.#call.cutOff(statusOfLoss(err));
-        this.#watchers.refuse(reasonOf(statusOf(err)));
+        const resumesWithoutLogin = request.startRevision > 0 && needsLogin(err) && this.#call.identity.user === '';
+        if (resumesWithoutLogin && mayBeProxied(this.#call, request))
+          this.#watchers.refuseAsCompacted(request, reasonOf(statusOf(err)));
+        else this.#watchers.refuse(reasonOf(statusOf(err)));
         this.#next();
       },
     };
@@ -117,9 +131,9 @@ class WatchCall implements StreamHandlers {
   }
 
   /** Ends the whole stream if its client must log in again, and otherwise only the watcher. */
-  #endWithoutAccess({ id }: Watcher, err: ServerError): void {
+  #endWithoutAccess(watcher: Watcher, err: ServerError): void {
     if (needsLogin(err)) return this.#call.cutOff(statusOfLoss(err));
-    this.#cancel(id, reasonOf(statusOf(err)));
+    this.#cancel(watcher.id, reasonOf(statusOf(err)), mayBeProxied(this.#call, watcher) ? watcher.next : 0);
     // Patroni and Python's etcd3 ignore a cancellation, and would wait for ever. The code lets other clients open their next stream.
     if (this.#watchers.watcherCount === 0) this.#call.cutOff({ ...statusOf(err), code: Code.UNAVAILABLE });
   }
@@ -130,11 +144,11 @@ class WatchCall implements StreamHandlers {
     if (id !== null) this.#call.span?.beginOperation(id, request);
   }
 
-  #cancel(id: WatchId, reason = ''): void {
+  #cancel(id: WatchId, reason = '', compactRevision = 0): void {
     this.#call.span?.endOperation(id);
     const watcher = this.#watchers.watchers.get(id);
     if (watcher !== undefined) this.#access.forget(watcher);
-    this.#watchers.cancel(id, reason);
+    this.#watchers.cancel(id, reason, compactRevision);
   }
 
   onHalfClose(): void {}
