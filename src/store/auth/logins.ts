@@ -9,7 +9,7 @@ const DIGEST_BYTES = 16;
  * Decides whether a login still stands. A login ends when its user is deleted or gets a new password. Every password has a new salt, so
  * the digest of its hash tells that from the tables alone, whether they came from the log, a snapshot or the disk.
  *
- * A token that an etcd or another program has signed has no digest. Its auth revision is compared with that of the user's last change.
+ * A token that an etcd or another program has signed has no digest, and neither has a user without a password. The auth revision is compared with that of the user's last change.
  * The apply never asks this class, since members differ in how far back they know those changes.
  */
 export class Logins {
@@ -33,7 +33,7 @@ export class Logins {
   /** @returns null if the login stands */
   refusalOf({ username, revision, digest }: Login): AuthRefusal | null {
     const user = this.#tables.users.get(username);
-    if (digest !== null) return digest === this.#digestOf(user) ? null : 'invalid-token';
+    if (digest) return digest === this.#digestOf(user) ? null : 'invalid-token';
     // These are etcd's responses to a read with such a token. After "old revision", a client logs in again.
     if (revision === 0) return 'user-empty';
     if (user === undefined) return revision < this.#tables.revision ? 'old-revision' : 'permission-denied';
@@ -56,8 +56,8 @@ export class Logins {
   }
 
   /** The hash is the key. Its salt never reaches a client, so the holder of a token cannot test passwords against the digest. */
-  #digestOf(user: User | undefined): string | null {
-    if (user === undefined || user.password === '') return null;
+  #digestOf(user: User | undefined): string {
+    if (user === undefined || user.password === '') return '';
     let digest = this.#digests.get(user);
     if (digest === undefined) {
       digest = hmacSha256(Buffer.from(user.password), user.name).toString('base64url', 0, DIGEST_BYTES);

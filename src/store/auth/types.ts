@@ -6,7 +6,7 @@ export interface Identity {
 
 /** What a token says about the login that has issued it. */
 export interface Login extends Identity {
-  /** Digest of the user's password hash at the login. Null if the user has no password, or if Keel has not issued the token. */
+  /** Digest of the user's password hash at the login; '' without a password. Null if Keel has not issued the token. */
   readonly digest: string | null;
 }
 

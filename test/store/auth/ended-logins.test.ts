@@ -189,6 +189,17 @@ describe('a token that another program has signed', () => {
     expect(add(leader, 'five')).toBe(OLD);
   });
 
+  test('is outdated for keys by any change, as in etcd, but keeps its open watch', () => {
+    const cluster = withAnn('jwt');
+    const token = signed(cluster, 'ann');
+    const watcher = watch(cluster, cluster.leader, token);
+    cluster.admin(Auth.RoleAdd, { name: 'other' });
+    expect(cluster.call(cluster.leader, token, KV.Range, { key: 'app/k' })).toBe(OLD);
+    cluster.admin(KV.Put, { key: 'app/k' });
+    cluster.sim.run(3000);
+    expect([watcher.events(), watcher.status()]).toEqual([['app/k'], null]);
+  });
+
   test('cannot outlast a new password by naming a revision of the future', () => {
     const cluster = withAnn('jwt');
     const token = signed(cluster, 'root', 1000);

@@ -40,7 +40,7 @@ const WAITING_MAX = 10_000;
 
 /**
  * Finds out who makes a call. A token must be valid when its call begins. The call then keeps that login until the login ends
- * (auth/logins.ts), even if the token expires. A caller whose login stands acts at the current auth revision.
+ * (auth/logins.ts), even if the token expires. While a login of Keel's stands, its caller acts at the current auth revision.
  */
 export class Callers {
   readonly #auth: AuthStore;
@@ -117,9 +117,9 @@ export class Callers {
     const login = this.#loginOf(token);
     if (login instanceof Unapplied) return null;
     if (typeof login === 'string') return ANONYMOUS;
-    // With a digest, the login of a long call can also be judged after this member has installed a snapshot.
-    const digest = login.digest ?? this.#auth.logins.of(login.username).digest;
-    return new KnownCaller(login.username, digest === login.digest ? login : { ...login, digest });
+    // A foreign token of the current revision is as good as a new login, so a long call outlasts other users' changes with it too.
+    const isRenewed = login.digest === null && login.revision === this.#auth.revision;
+    return new KnownCaller(login.username, isRenewed ? this.#auth.logins.of(login.username) : login);
   }
 
   #judge(ctx: CallContext, onRefusal?: (reason: string) => void): Identity | AuthRefusal | Unapplied {
@@ -134,6 +134,8 @@ export class Callers {
     const kept = ctx.identity?.login ?? null;
     const login = kept === null ? this.#loginOf(token, onRefusal) : (logins.refusalOf(kept) ?? kept);
     if (typeof login === 'string' || login instanceof Unapplied) return login;
+    // As in etcd, any change of users or roles outdates a foreign token for keys. Its revision may be from before a restore.
+    if (login.digest === null) return login;
     // A login at another member may have a later revision, which spares its write a rejection at the apply.
     return { username: login.username, revision: Math.max(revision, login.revision) };
   }
