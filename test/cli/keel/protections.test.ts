@@ -155,6 +155,9 @@ test.each([
   [`${PEER}: {initial-root-password-file: a}`, 'write it as initial-root-password-file'],
   [`${PEER}: {cert-allowed-cn: a}`, 'takes a list such as [one, two], not "a"; correct its value'],
   ['client-cert-auth: 1', 'takes true or false, not 1; correct its value'],
+  ['auth: {initial-root-password-file: a}', 'auth.initial-root-password-file is unknown'],
+  ['tls: {client-cert-auth: true}', `write it as ${CLIENT}.client-cert-auth`],
+  ['initial-root-password: a', 'write it as initial-root-password-file'],
   ['allowed-cn: [a]', `write it as ${CLIENT}.allowed-cn`],
   ['--client-cert-auth: true', `write it as ${CLIENT}.client-cert-auth`],
   ['backup-url: file:///a\nbackup-encrypt-too: age1a', 'write it as backup-encrypt-to'],
@@ -189,7 +192,19 @@ test('a misspelled variable of a protection stops the start, and other unknown v
   const start = (env: NodeJS.ProcessEnv) =>
     serverConfig(withVariables(serverFlags, parseLine(serverFlags, []), env, ['ETCD', 'KEEL']));
   expect(() => start({ KEEL_BACKUP_ENCRPYT_TO: 'age1a' })).toThrow('name it KEEL_BACKUP_ENCRYPT_TO');
-  const others = ['PORT', 'CERT', 'KEY', 'CACERT', 'CA_FILE', 'CLIENT_CERT', 'BACKUP_DIR', 'BACKUP_PORT', 'NAEM'];
+  expect(() => start({ ETCD_INITIAL_ROOT_PASSWORD: 'a' })).toThrow('ETCD_INITIAL_ROOT_PASSWORD_FILE');
+  const others = [
+    'ROOT_PASSWORD',
+    'PORT',
+    'CERT',
+    'KEY',
+    'CACERT',
+    'CA_FILE',
+    'CLIENT_CERT',
+    'BACKUP_DIR',
+    'BACKUP_PORT',
+    'NAEM',
+  ];
   expect(start(Object.fromEntries(others.map((name) => [`ETCD_${name}`, 'a'])))).toEqual(start({}));
 });
 

@@ -211,8 +211,9 @@ export function withVariables(
   return { values, given, notes, ignored };
 }
 
-/** Returns the flags from which a word differs only by a slip. The mere beginning of a name is no slip. */
+/** Returns the flags of which a word is a misspelling. The mere beginning of a name is none, unless it gives a password in place of its file. */
 export function misspelled(word: string, flags: readonly Flag[]): Flag[] {
+  if (/-password$/i.test(word)) return flags.filter(({ name }) => name === `${word.toLowerCase()}-file`);
   const alike = flags.filter(({ name }) => name.length <= word.length + 2);
   const near = nearest(
     word,

@@ -103,8 +103,13 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
   }
   for (const key of keys.filter(({ name }) => !byName.has(name))) {
     notes.push(unknownKey(path, key.written, byName.keys()));
-    for (const flag of meantBy(key, flags))
-      ignore(key, flag, `${key.place} is unknown in the configuration file`, `write it as ${keyOf(flag.name)}`);
+    // By convention, a section whose name begins with x- only holds YAML anchors.
+    const inside = isObject(key.value) && !key.name.startsWith('x-') ? keysOf(key.value) : [];
+    for (const one of [key, ...inside]) {
+      const place = one === key ? key.place : `${key.place}.${one.place}`;
+      for (const flag of meantBy(one, flags))
+        ignore(one, flag, `${place} is unknown in the configuration file`, `write it as ${keyOf(flag.name)}`);
+    }
   }
   for (const { files, warning, remedy } of lost) {
     for (const key of files.filter(isObject).flatMap(keysOf)) {
