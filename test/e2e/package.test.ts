@@ -130,12 +130,15 @@ describe('the package, installed in a project', skipFor(lacking), () => {
       '@preact/signals',
       '@preact/signals-core',
       'diff',
+      'jsonc-parser',
       'preact',
       'uplot',
     ]);
-    expect(licences.match(/Permission is hereby granted/g)).toHaveLength(4);
+    expect(licences.match(/Permission is hereby granted/g)).toHaveLength(5);
     expect(licences).toContain('Redistribution and use in source and binary forms');
-    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toMatch(/Preact, Preact Signals and uPlot.*jsdiff/s);
+    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toMatch(
+      /Preact, Preact Signals, uPlot and jsonc-parser.*jsdiff/s,
+    );
   });
 
   test.each([

@@ -251,9 +251,9 @@ describe('auth tokens under attack', () => {
   });
 
   test.each([
-    ['simple', () => byEtcdsRule, BAD_TOKEN],
-    ['web', () => caller, '3 etcdserver: revision of auth store is old'],
-  ] as const)('a token of a deleted user is refused: %s', async (_, by, text) => {
+    ['simple', () => byEtcdsRule],
+    ['web', () => caller],
+  ] as const)('a token of a deleted user is refused: %s', async (_, by) => {
     const one = by();
     await one.ask(Auth.UserAdd, { name: 'gone', password: 'g' }, 'root');
     await one.login('root', 'r');
@@ -262,8 +262,8 @@ describe('auth tokens under attack', () => {
     await one.login('gone', 'g');
     expect((await one.ask(KV.Range, { key: 'b' }, 'gone')).ok).toBe(true);
     expect((await one.ask(Auth.UserDelete, { name: 'gone' }, 'root')).ok).toBe(true);
-    expect(await one.ask(KV.Range, { key: 'b' }, 'gone')).toEqual({ ok: false, text });
-    expect(await one.ask(KV.Put, { key: 'x' }, 'gone')).toEqual({ ok: false, text });
+    expect(await one.ask(KV.Range, { key: 'b' }, 'gone')).toEqual({ ok: false, text: BAD_TOKEN });
+    expect(await one.ask(KV.Put, { key: 'x' }, 'gone')).toEqual({ ok: false, text: BAD_TOKEN });
     await one.login('root', 'r');
     await one.login('alice', 'a');
   });

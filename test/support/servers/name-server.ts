@@ -5,6 +5,7 @@ import type { Answer } from 'dns-packet';
 import { decode, encode, RECURSION_AVAILABLE } from 'dns-packet';
 import { vi } from 'vitest';
 import { Names } from '../../../src/base/dns/name-lookup.js';
+import { NodeNames } from '../../../src/base/dns/node-names.js';
 import type { ResolverSettings } from '../../../src/base/dns/resolver-settings.js';
 import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 
@@ -50,7 +51,9 @@ export class NameServer {
     const names = this.names(files);
     for (const method of ['lookup', 'reverse', 'services'] as const) {
       const ask = names[method].bind(names);
-      this.#spies.push(vi.spyOn(Names.prototype, method).mockImplementation(ask));
+      // A client in this process has the base class, which only looks up.
+      const prototype = (method === 'lookup' ? NodeNames : Names).prototype as Names;
+      this.#spies.push(vi.spyOn(prototype, method).mockImplementation(ask));
     }
     return this;
   }

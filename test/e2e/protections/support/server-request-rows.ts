@@ -206,6 +206,12 @@ export function requestRows(dir: string): Protection<Server>[] {
       rejects: [watchesAfterLoss('c')],
     },
     {
+      title: '--auth-recheck-watches=false lets such a watch go on, and admits nobody else',
+      flags: [withRoot, '--auth-recheck-watches=false'],
+      admits: [watchesAfterLoss('c')],
+      rejects: [anonymous],
+    },
+    {
       title: '--client-limits cuts off the users that it names',
       flags: [withRoot, '--client-limits=user:ann=0', '--client-limits=user:eve=0'],
       admits: [asReader('bob')],
