@@ -82,7 +82,7 @@ describe('a proxy of etcd 3.7 in front of Keel', needs('etcd-3.7'), () => {
       const [, error] = await Promise.all([ofAnn, ofBob].map((one) => one.next().catch((err) => err)));
       expect(error.code).toBe('ERR_COMPACTED');
       const { value } = await watch('bob', 'app/b', error.compactRevision).next();
-      expect(value.events[0].kv.value.toString()).toBe('2');
+      expect(value).toMatchObject({ events: [{ kv: { value: Buffer.from('2') } }] });
     },
   );
 });
