@@ -56,7 +56,7 @@ describe.each(RELEASED)('Keel %s', { ...needsSystem('loopback'), ...needs('etcdc
 
   async function expectRestored(file: string): Promise<void> {
     const identity = `--name=m1 --initial-cluster=m1=${PEER_URL} --initial-advertise-peer-urls=${PEER_URL}`;
-    await keelutl(`snapshot restore ${file} --data-dir=${file}.keel ${identity}`);
+    await keelutl(`snapshot restore ${file} --data-dir=${file}.keel --bump-revision=0 ${identity}`);
     await using _ = await startMember(site, `${file}.keel`);
     expect(await contentOf(onMember)).toEqual(frozen.saved);
   }

@@ -23,6 +23,9 @@ import { scratch } from './writer.js';
 /** Id chosen by the client, any int64: a bigint if a number is not exact. */
 export type WatchId = number | bigint;
 
+/** The reason for a watch that ends as a compacted one, although the history before the recovery may still be there. */
+export const SKIPPED_REASON = 'keel: a recovery has skipped this revision; read the keys again';
+
 export const FilterType = { NOPUT: 0, NODELETE: 1 } as const;
 
 export const WatchCreateRequest = define('etcdserverpb.WatchCreateRequest', {

@@ -80,7 +80,12 @@ export const RESTORE_FLAGS = [
     '10737418240',
     'Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0',
   ),
-  flag('bump-revision', 'uint', '0', 'How much to increase the latest revision after restore'),
+  flag(
+    'bump-revision',
+    'uint',
+    '0',
+    'How much to increase the latest revision after restore. Without this flag it jumps by 1000000000 and the history is kept; 0 restores the exact revision',
+  ),
   flag(
     'mark-compacted',
     'bool',

@@ -17,13 +17,15 @@ import { Progress } from '../../tools/terminal/progress.js';
 import type { Context } from '../common/context.js';
 import { log } from './log.js';
 
+const SKIPPED = 'skipped revisions, so that clients that have seen lost writes read everything again';
+
 /** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */
 export async function runRestore(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
   if (args.length !== 1) throw badArgs('snapshot restore requires exactly one argument');
   const path = args[0]!;
-  const bump = flags.int('bump-revision');
-  if (bump > 0 !== flags.bool('mark-compacted')) throw badArgs('--mark-compacted required if --revision-bump > 0');
+  const bump = flags.changed('bump-revision') ? flags.int('bump-revision') : undefined;
+  if (Boolean(bump) !== flags.bool('mark-compacted')) throw badArgs('--mark-compacted required if --revision-bump > 0');
   await withEnv(async (env) => {
     const options = await restoreOptions(env, context, bump);
     const { dataDir, walDir } = options;
@@ -50,7 +52,7 @@ export async function runRestore(context: Context, args: string[]): Promise<void
       });
       progress.clear();
       for (const bucket of restored.skipped) log(io, 'warn', "skipped a bucket that is not etcd's", { bucket });
-      if (bump > 0) log(io, 'info', 'marked revision compacted', { revision: restored.revision });
+      if (bump !== 0) log(io, 'info', bump ? 'marked revision compacted' : SKIPPED, { revision: restored.revision });
       for (const member of restored.members) {
         log(io, 'info', 'added member', {
           'cluster-id': hex(restored.clusterId),
@@ -69,7 +71,11 @@ export async function runRestore(context: Context, args: string[]): Promise<void
   });
 }
 
-async function restoreOptions(env: RealEnv, { flags }: Context, bumpRevision: number): Promise<RestoreOptions> {
+async function restoreOptions(
+  env: RealEnv,
+  { flags }: Context,
+  bumpRevision: number | undefined,
+): Promise<RestoreOptions> {
   const name = flags.string('name');
   const text = flags.string('initial-cluster');
   const initialCluster = cluster(text);

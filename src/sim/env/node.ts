@@ -223,10 +223,10 @@ export class SimNode {
   }
 
   /** Creates its folder from a snapshot, as `keelutl snapshot restore` does on a new machine. */
-  restore(reader: BboltReader, done: () => void): void {
+  restore(reader: BboltReader, done: () => void, bumpRevision?: number): void {
     const life = new Incarnation(this.#engine, (err) => this.#died(life, err));
     this.#life = life;
-    const options = { ...this.#options.config, bumpRevision: 0 };
+    const options = { ...this.#options.config, bumpRevision };
     life.run(() =>
       restoreMember(this.#env(life), options, reader, (err) => {
         if (err !== null) return this.#died(life, err);

@@ -2,6 +2,7 @@ import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import { SortOrder, SortTarget } from '../../base/wire/range.js';
+import type { Skips } from './skips.js';
 import type { ReadRefusal } from './types.js';
 
 /**
@@ -52,4 +53,16 @@ export function refuseRevision(revision: number, currentRev: number, compactRev:
   if (revision === 0) return null;
   if (revision > currentRev) return 'future';
   return revision < compactRev ? 'compacted' : null;
+}
+
+/** Revisions of the store at the moment of a read. */
+export interface Revisions {
+  readonly currentRev: number;
+  readonly compactRev: number;
+  readonly skips: Skips;
+}
+
+/** Checks the revision of a read that does not go through the log. */
+export function refuseRead(revision: number, { currentRev, compactRev, skips }: Revisions): ReadRefusal | null {
+  return refuseRevision(revision, currentRev, compactRev) ?? (skips.over(revision) ? 'compacted' : null);
 }

@@ -1,6 +1,7 @@
 import { rowBytes } from '../storage/backend/index.js';
 import type { Keyspace } from './keyspace.js';
 import { REVISION_BYTES } from './revision.js';
+import type { Skips } from './skips.js';
 import type { Slices } from './slices.js';
 
 /** Old revisions that one slice looks at. A key counts as KEY_COST revisions. */
@@ -17,20 +18,22 @@ export class HistorySizes {
   /** Bytes that a compaction at `revision` would free. */
   bytes = 0;
   readonly #compactRev: number;
+  readonly #skips: Skips;
   /** The newest first, with holes. Each has the highest revision that was added to it. */
   readonly #buckets: ({ revision: number; bytes: number } | undefined)[] = [];
 
-  constructor({ currentRev, compactRev, backend }: Keyspace) {
+  constructor({ currentRev, compactRev, skips, backend }: Keyspace) {
     this.revision = currentRev;
     this.databaseBytes = backend.sizeInUse;
     this.#compactRev = compactRev;
+    this.#skips = skips;
   }
 
   /** @param freedAt the lowest revision at which a compaction deletes the row */
   addRow(freedAt: number, valueBytes: number): void {
     if (freedAt > this.revision || freedAt <= this.#compactRev) return;
     const bytes = rowBytes(REVISION_BYTES, valueBytes);
-    const at = Math.floor(BUCKETS_PER_DOUBLING * Math.log2(1 + this.revision - freedAt));
+    const at = Math.floor(BUCKETS_PER_DOUBLING * Math.log2(1 + this.#skips.distance(freedAt, this.revision)));
     const bucket = (this.#buckets[at] ??= { revision: 0, bytes: 0 });
     bucket.revision = Math.max(bucket.revision, freedAt);
     bucket.bytes += bytes;

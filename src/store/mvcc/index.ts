@@ -7,6 +7,7 @@ export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
 export { OfflineIndex } from './offline-index.js';
 export type { StoreTraffic } from './op-counts.js';
+export { putCompactedJump, putJump, REVISION_JUMP } from './put-jump.js';
 export { hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type Salvage, salvage } from './salvage.js';

@@ -4,6 +4,7 @@ import { Bucket } from '../storage/backend/index.js';
 import { KeyIndex } from './keys/key-index.js';
 import { scratchRevision } from './revision.js';
 import { RowCache } from './row-cache.js';
+import { Skips } from './skips.js';
 import type { LeaseAttachments } from './types.js';
 
 /**
@@ -14,6 +15,7 @@ export class Keyspace {
   readonly backend: Backend;
   readonly index = new KeyIndex();
   readonly cache: RowCache;
+  readonly skips = new Skips();
   /** Knows the lease of each live key. It is null until the lessor has taken this keyspace's attachments (`MvccStore.attachments`). */
   leases: LeaseAttachments | null = null;
   /** 1 in a fresh store; never below compactRev. */

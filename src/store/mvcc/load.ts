@@ -1,7 +1,7 @@
 import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
-import type { Backend, BackendError } from '../storage/backend/index.js';
-import { Bucket } from '../storage/backend/index.js';
+import type { Backend } from '../storage/backend/index.js';
+import { BackendError, Bucket } from '../storage/backend/index.js';
 import { Compactor, FINISHED_COMPACT, SCHEDULED_COMPACT } from './compactor.js';
 import { CheckpointReader } from './keys/checkpoint.js';
 import { Keyspace } from './keyspace.js';
@@ -16,6 +16,8 @@ export interface Loaded {
   /** Number of rows that were read. Rows that a checkpoint covers are not read. */
   readonly rows: number;
 }
+
+type LoadCallback = (err: BackendError | null, loaded: Loaded | null) => void;
 
 export interface LoadOptions {
   readonly valueCacheBytes: number;
@@ -46,11 +48,30 @@ export class Preload implements Loaded {
  * Builds the index from the rows, in slices. The compact revision is taken from the scheduled compaction, whether or not its rows
  * are deleted yet. The store's revision is never below the compact revision, even if the newest row was compacted away.
  */
-export function loadKeyspace(
-  backend: Backend,
-  options: LoadOptions,
-  cb: (err: BackendError | null, loaded: Loaded | null) => void,
-): void {
+export function loadKeyspace(backend: Backend, options: LoadOptions, cb: LoadCallback): void {
+  loadIndex(backend, options, (err, loaded) => {
+    try {
+      if (loaded !== null) readJumps(loaded.space);
+    } catch (failure) {
+      if (failure instanceof BackendError) return cb(failure, null);
+      throw failure;
+    }
+    cb(err, loaded);
+  });
+}
+
+/** Only the jumps after the compact revision matter, and the rows of earlier ones may be gone. */
+function readJumps(space: Keyspace): void {
+  const entry = space.index.get('');
+  for (
+    let state = entry?.at(space.currentRev);
+    state && state.main > space.compactRev;
+    state = entry?.at(state.main - 1)
+  )
+    space.skips.add(state.main, space.row(state.main, state.sub));
+}
+
+function loadIndex(backend: Backend, options: LoadOptions, cb: LoadCallback): void {
   const space = options.preload?.space ?? new Keyspace(backend, options.valueCacheBytes);
   const attachments = new Map<string, bigint>();
   const loading: Loading = { space, attachments, sliceRows: options.sliceRows };
@@ -70,7 +91,7 @@ export function loadKeyspace(
     if (checkpoint === null) return scanRows(loading, 0, cb);
     const refuse = (why: string): void => {
       checkpoint.refuse(why);
-      loadKeyspace(backend, { ...options, checkpoint: null }, cb);
+      loadIndex(backend, { ...options, checkpoint: null }, cb);
     };
     if (space.finishedCompactRev < checkpoint.compacted) return refuse('it is ahead of the store');
     const reader = new CheckpointReader(space, attachments, checkpoint.revision);
@@ -107,11 +128,7 @@ interface Loading {
 }
 
 /** Adds the rows from a revision on. */
-function scanRows(
-  { space, attachments, sliceRows }: Loading,
-  from: number,
-  cb: (err: BackendError | null, loaded: Loaded | null) => void,
-): void {
+function scanRows({ space, attachments, sliceRows }: Loading, from: number, cb: LoadCallback): void {
   let count = 0;
   const cursor = space.backend.scan(Bucket.key, encodeRevision(from, 0), END, { reuse: true });
   const next = (): void => {
@@ -144,8 +161,7 @@ function addRow(space: Keyspace, attachments: Map<string, bigint>, [rowKey, valu
     attachments.delete(kv.key);
     return;
   }
-  // A restore that bumped the revision left an empty row there, a state of the key '' that no request can name. It has
-  // no version but is not a tombstone: hashes and compactions keep it, as etcd's do.
+  // The row of a jump (put-jump.ts) has no version, but is not a tombstone: hashes and compactions keep it, as etcd's do.
   const version = Math.max(kv.version, 1);
   space.index.put(kv.key, main, subOf(rowKey), version, kv.createRevision, value.length);
   if (kv.lease !== 0n) attachments.set(kv.key, kv.lease);

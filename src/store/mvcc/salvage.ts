@@ -10,6 +10,7 @@ import { bucketEnd, CRC_BYTES, EMPTY_BYTES, rowBytes, rowKey, sealed, unsealed }
 import { SCHEDULED_COMPACT } from './compactor.js';
 import { EntryReader } from './keys/checkpoint-entry.js';
 import { encodeRevision, mainOf, REVISION_BYTES, subOf } from './revision.js';
+import { jumpOrigin } from './skips.js';
 
 /** A write that cannot be read any more. */
 export interface LostWrite {
@@ -75,8 +76,9 @@ export function salvage(stored: StoredRows, checkpoint: Iterable<Buffer>): Salva
     const write = { main: mainOf(key), sub: subOf(key), key: value ? decodeKeyValue(value).key : guessKey(row) };
     if (value === null) lost.set(idOf(write), write);
     else newest.set(write.key!, write);
-    // Every revision after the last compaction has a row.
-    if (write.main > last + 1) gaps.push([last + 1, write.main - 1]);
+    // Every revision after the last compaction has a row, unless a recovery has skipped it.
+    const previous = (value !== null && jumpOrigin(value)) || write.main - 1;
+    if (previous > last) gaps.push([last + 1, previous]);
     last = Math.max(last, write.main);
   }
   for (const write of writesOf(checkpoint)) {

@@ -16,7 +16,7 @@ import {
   refusePath,
   refusePut,
 } from './apply-txn.js';
-import { refuseRevision } from './check-range.js';
+import { refuseRead } from './check-range.js';
 import { Compactor } from './compactor.js';
 import { deleteKeys, deleteRange } from './deletion.js';
 import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
@@ -35,6 +35,7 @@ import { ReadScheduler } from './read/scheduler.js';
 import { readKey } from './read/single-key.js';
 import { fillIn, ResponseRows } from './response-rows.js';
 import { REVISION_BYTES } from './revision.js';
+import type { Skips } from './skips.js';
 import type { Slices, Turn } from './slices.js';
 import type {
   Caller,
@@ -132,9 +133,14 @@ export class MvccStore {
     return this.#space.compactRev;
   }
 
-  /** Keys that exist now, for metrics. */
+  get skips(): Skips {
+    return this.#space.skips;
+  }
+
+  /** Keys that exist now, for metrics. The key of a jump does not count. */
   get keyCount(): number {
-    return this.#space.index.countLive();
+    const { index } = this.#space;
+    return index.countLive() - (index.get('')?.isLive ? 1 : 0);
   }
 
   /** Bytes of a key's current row; 0 if the key does not exist. */
@@ -206,9 +212,7 @@ export class MvccStore {
     const space = this.#space;
     // In a plain Range request a negative revision means the current revision. Only a transaction refuses it.
     const range = req.revision < 0 ? { ...req, revision: 0 } : req;
-    const atOnce =
-      refuseRevision(range.revision, space.currentRev, space.compactRev) ??
-      readKey(space, range, space.currentRev, this.#reads, caller);
+    const atOnce = refuseRead(range.revision, space) ?? readKey(space, range, space.currentRev, this.#reads, caller);
     if (atOnce !== null) return cb(null, atOnce);
     this.#reads.read(space, { compare: NONE, success: [range], failure: NONE, within: null }, caller, (err, result) => {
       if (result === 'replaced') return this.rangeLater(req, cb, caller);

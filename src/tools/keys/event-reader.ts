@@ -1,4 +1,5 @@
 import * as wire from '../../base/wire/index.js';
+import { SKIPPED_REASON } from '../../base/wire/watch.js';
 import { encodeWatchCancel, WATCH_PROGRESS } from '../../client/core/codec.js';
 import type { KeelClient } from '../../client/index.js';
 import { Exit, Fail } from '../terminal/fail.js';
@@ -111,6 +112,13 @@ export class EventReader {
         const { response, hasEvents } = decodeWithoutEvents(message);
         const position = positions[this.#isProxy ? 0 : Number(response.watchId) - 1];
         if (position !== undefined && position.revision > to) continue;
+        if (position !== undefined && response.cancelReason === SKIPPED_REASON) {
+          const skipped = position.revision;
+          for (const each of open)
+            if (each.revision >= skipped && each.revision <= response.compactRevision)
+              moveAfter(each, response.compactRevision);
+          return;
+        }
         // The server tells its compact revision only by refusing a watch that starts before it.
         if (response.compactRevision > 0) {
           query.onCompacted(response.compactRevision);

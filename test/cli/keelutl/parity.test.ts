@@ -22,6 +22,8 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   // etcdutl does not say which file is empty or broken.
   [/^.*; copy it again, or use another snapshot\n/gm, ''],
   // bbolt 1.4 adds the file's size.
+  // Keel's default is to skip revisions.
+  [/(latest revision after restore)\. Without this flag .*/, '$1'],
   [/file size too small \d+/, 'file size too small'],
   [/ [A-Z][A-Za-z ]+ an etcd member snapshot to .* directory/, ' Restores an etcd member snapshot to a directory'],
 ];
@@ -160,7 +162,7 @@ describeNewestEtcd('keelutl beside etcdutl', () => {
   it('restores a snapshot to the same hash as etcdutl', async () => {
     const flags = ['--bump-revision', '7', '--mark-compacted'];
     for (const [name, more] of [
-      ['plain', []],
+      ['exact', ['--bump-revision', '0']],
       ['bumped', flags],
     ] as const) {
       expect((await runEtcdutl(['snapshot', 'restore', at('s.db'), '--data-dir', at(`e-${name}`), ...more])).code).toBe(

@@ -91,7 +91,7 @@ describe('keelutl snapshot restore', () => {
   const restore = (file: string, data: string, ...flags: string[]) =>
     runKeelutl(['snapshot', 'restore', at(file), '--data-dir', at(data), ...flags]);
 
-  it("creates a folder with the file's hash and the members of the new cluster", async () => {
+  it("with --bump-revision 0 creates a folder with the file's hash and the members of the new cluster", async () => {
     writeFileSync(at('s.db'), await snapshot());
     const urls = 'm1=http://127.0.0.1:1,m2=http://127.0.0.1:2';
     const made = await restore(
@@ -103,6 +103,7 @@ describe('keelutl snapshot restore', () => {
       urls,
       '--initial-advertise-peer-urls',
       'http://127.0.0.1:1',
+      '--bump-revision=0',
     );
     expect([made.code, made.out]).toEqual([0, '']);
     expect(readdirSync(at('m1'))).toEqual(['member']);
@@ -126,6 +127,14 @@ describe('keelutl snapshot restore', () => {
     const meta = Object.fromEntries(kept('meta').map(([, key, value]) => [key.toString(), value]));
     expect([meta.consistent_index!.readBigUInt64BE(), meta.term!.readBigUInt64BE()]).toEqual([2n, 1n]);
     expect(meta.storageVersion!.toString()).toBe('3.7.0');
+  });
+
+  it('skips revisions by default, and compacts nothing', async () => {
+    writeFileSync(at('s.db'), await snapshot());
+    const before = JSON.parse((await runKeelutl(['hashkv', at('s.db'), '-w', 'json'])).out);
+    expect((await restore('s.db', 'd')).err).toContain('skipped revisions');
+    const after = JSON.parse((await runKeelutl(['hashkv', at('d'), '-w', 'json'])).out);
+    expect(after).toMatchObject({ hashRevision: 1_000_000_006, compactRevision: before.compactRevision });
   });
 
   it('bumps the revision and marks it compacted', async () => {
@@ -202,7 +211,7 @@ describe('keelutl snapshot restore', () => {
   it('gives the clusters of different snapshots different ids', async () => {
     const clusterOf = async (rows: readonly Row[], data: string): Promise<string> => {
       writeFileSync(at('s.db'), await snapshot(rows));
-      expect((await restore('s.db', data)).code).toBe(0);
+      expect((await restore('s.db', data, '--bump-revision=0')).code).toBe(0);
       return /"cluster":"(\w+)"/.exec(readFileSync(at(`${data}/member/keel/KEEL`), 'latin1'))![1]!;
     };
     const first = await clusterOf(ROWS, 'a');

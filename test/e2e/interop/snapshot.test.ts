@@ -17,7 +17,7 @@ import { needs } from '../../support/vitest/tiers.js';
 
 /**
  * Data that moves from a real etcd to us and back, by snapshots: every key, revision, lease, user
- * and role arrives, and HashKV is the same at every station.
+ * and role arrives, and HashKV of a revision is the same at every station.
  */
 
 async function ok(result: Promise<CtlResult>): Promise<string> {
@@ -144,14 +144,17 @@ function snapshotTests(withKeelAlone: boolean): void {
     }
 
     const keel = keep(await restored('keel', 3, at('etcd.db')));
-    expect(await contentOf(keel)).toEqual(before);
+    const revision = before.revision + 1_000_000_000;
+    expect(await contentOf(keel)).toEqual({ ...before, revision, hash: expect.any(Number) });
+    const atItsEnd = JSON.parse(await ctl(keel, 'endpoint', 'hashkv', `--rev=${before.revision}`, '-w', 'json'));
+    expect(atItsEnd[0].HashKV.hash).toBe(before.hash);
     // The writes come last, since `converged` sees only revisions, and a compaction adds none.
     await ctl(keel, 'compact', String(before.revision));
     await ctl(keel, 'put', 'new', 'at keel');
     await ctl(keel, 'del', 'k/1');
     await keel.converged();
     const there = await contentOf(keel);
-    expect(there.revision).toBe(before.revision + 2);
+    expect(there.revision).toBe(revision + 2);
 
     const endpoint = keel.endpoints[1]!;
     expect(await ok(runEtcdctl({ args: ['--endpoints', endpoint, 'snapshot', 'save', at('keel.db')] }))).toBe(

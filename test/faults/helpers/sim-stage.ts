@@ -238,13 +238,14 @@ export class SimStage extends ClientStage implements Stage {
     const restored = nodes.map((old, i) => {
       old.crash('process');
       const node = new SimNode(engine, net, this.#rng.split(`${old.name} ${this.restores}`), { config: old.config });
-      return new Promise<void>((done) =>
-        node.restore(readerOf(backup), () => {
+      return new Promise<void>((done) => {
+        const replace = (): void => {
           this.prepare(node);
           nodes[i] = node;
           done();
-        }),
-      );
+        };
+        node.restore(readerOf(backup), replace, 0);
+      });
     });
     await Promise.all([...restored, this.sleep(6000)]);
     this.holds.remove('restoring');

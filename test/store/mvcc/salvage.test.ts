@@ -55,6 +55,12 @@ describe('the salvage of a store', () => {
     expect(result).toMatchObject({ foundRows: 3, rowCount: 3, sizeInUse, lostWrites: [], gaps: [], lostRows: [] });
   });
 
+  it('does not count the revisions that a recovery has skipped as lost', () => {
+    const jump = stored(Bucket.key, keyOfRow('100.0'), rowOf({ createRevision: 3 }));
+    expect(salvaged([write('2.0', 'a'), write('3.0', 'a'), jump, write('101.0', 'a')]).gaps).toEqual([]);
+    expect(salvaged([write('2.0', 'a'), jump]).gaps).toEqual([[3, 3]]);
+  });
+
   it("leaves out Keel's own rows", () => {
     expect(salvaged([stored(0, Buffer.from('counters'), Buffer.from('1'))]).foundRows).toBe(0);
   });

@@ -48,6 +48,7 @@ export class SimDisk implements Disk, FileDisk {
   #options: SimDiskOptions;
   readonly #rng: Rng;
   readonly #root = new SimDir();
+  #dirsMade = 0;
   #queue: SimDiskQueue;
   readonly #schedule: SimDiskDeps['schedule'];
   #faults: SetFault[] = [];
@@ -161,7 +162,7 @@ export class SimDisk implements Disk, FileDisk {
       if (next instanceof SimDir) at = next;
       else if (next !== undefined) throw ioError('ENOTDIR', 'mkdir', dir);
       else {
-        const made = new SimDir();
+        const made = new SimDir(++this.#dirsMade);
         SimDir.change({ removes: [], adds: [{ dir: at, name, node: made }] });
         at = made;
       }
@@ -180,8 +181,9 @@ export class SimDisk implements Disk, FileDisk {
     return node === undefined ? -1 : node instanceof SimInode ? node.length : 4096;
   }
 
-  identify(): FileIdentity {
-    return this.#identity;
+  identify(path: string): FileIdentity {
+    const node = this.#find(path);
+    return node instanceof SimDir ? { ...this.#identity, createdAt: String(node.serial) } : this.#identity;
   }
 
   /** Takes all that another disk's readers see now. A clone of the whole disk keeps the inodes, and a copy of its files does not. */

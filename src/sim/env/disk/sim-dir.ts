@@ -15,6 +15,12 @@ export class SimDir {
   live = new Map<string, SimNode>();
   durable = new Map<string, SimNode>();
   ops: NameOp[] = [];
+  /** Counts the directories that were made on the disk before this one. */
+  readonly serial: number;
+
+  constructor(serial = 0) {
+    this.serial = serial;
+  }
 
   /** Applies a change to the visible names, and queues it in each affected directory until a sync. */
   static change(op: NameOp): void {

@@ -27,7 +27,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'a member with peers starts from a copy that lacks acknowledged entries, and votes',
     settings: focus([], { members: 1, loadMs: 500 }),
     needs: ({ seed }) => drawnState(seed) === 'copied while its peers counted on it',
-    edits: [{ file: 'store/server/start/decide.js', from: '(isAlone || forces)', to: 'true' }],
+    edits: [{ file: 'store/server/start/decide.js', from: 'looksLikeCopy && forces', to: 'looksLikeCopy' }],
   },
   {
     name: 'wal-torn-as-rot',

@@ -18,7 +18,7 @@ export function drawRestored(rng: Rng, keys: number): SimpleOp[] {
 
 /**
  * Restores every member of a cluster, before its first start, from one snapshot. So no log of this cluster has the
- * entries that wrote those rows.
+ * entries that wrote those rows. The restore is exact, since the checks of a history count every revision.
  * @param did called with each operation in the snapshot, in order
  */
 export function restoreMembers(
@@ -29,7 +29,7 @@ export function restoreMembers(
 ): void {
   const snapshot = snapshotOf(rng, ops, did);
   let left = cluster.nodes.length;
-  for (const node of cluster.nodes) node.restore(readerOf(snapshot), () => left--);
+  for (const node of cluster.nodes) node.restore(readerOf(snapshot), () => left--, 0);
   cluster.run(WITHIN_MS, () => left === 0);
   if (left > 0) throw new Error('the members were not restored in time');
 }

@@ -1,4 +1,5 @@
 import type { RangeRequest } from '../../../base/wire/range.js';
+import { refuseRead } from '../check-range.js';
 import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { RangeResult, ReadRefusal } from '../types.js';
@@ -7,8 +8,8 @@ import { assemble, fetchLimit } from './select.js';
 /** Reads a range within one turn, and blocks for rows that are not in memory. No member uses this: it is for checks. */
 export function readRange(space: Keyspace, req: RangeRequest): RangeResult | ReadRefusal {
   const { currentRev } = space;
-  if (req.revision > currentRev) return 'future';
-  if (req.revision > 0 && req.revision < space.compactRev) return 'compacted';
+  const refusal = refuseRead(Math.max(0, req.revision), space);
+  if (refusal !== null) return refusal;
   const revision = req.revision <= 0 ? currentRev : req.revision;
   const end = rangeEndOf(req.rangeEnd);
   if (req.countOnly) return assemble(req, [], space.index.count(req.key, end, revision), currentRev);

@@ -1,5 +1,6 @@
 import type { Compare } from '../../../base/wire/compare.js';
 import { makeRangeRequest } from '../../../base/wire/range.js';
+import type { Revisions } from '../check-range.js';
 import { holdsForNone, holdsForRow } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../types.js';
@@ -8,7 +9,7 @@ import { KeysOnlyRows } from './keys-only.js';
 import type { ReadOwner } from './large-read.js';
 import { FREE_PLAN_BYTES, LargeRead } from './large-read.js';
 import { RangePlan } from './plan.js';
-import type { Reading, ReadingResult, Replaced, Revisions } from './reading.js';
+import type { Reading, ReadingResult, Replaced } from './reading.js';
 import { planBranch } from './reading.js';
 import type { ReadTask } from './row-source.js';
 import { memoryOfState } from './states.js';
@@ -46,9 +47,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   protected pin(): number {
-    const { currentRev, compactRev } = this.space;
+    const { currentRev, compactRev, skips } = this.space;
     const { success, failure, within } = this.#reading;
-    this.#at = { currentRev, compactRev };
+    this.#at = { currentRev, compactRev, skips };
     let oldest = within === null ? currentRev : within.main - 1;
     for (const { revision } of [...success, ...failure])
       if (revision > 0 && revision >= compactRev) oldest = Math.min(oldest, revision);

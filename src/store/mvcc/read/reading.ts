@@ -1,6 +1,7 @@
 import type { Compare } from '../../../base/wire/compare.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
-import { refuseRevision } from '../check-range.js';
+import type { Revisions } from '../check-range.js';
+import { refuseRead, refuseRevision } from '../check-range.js';
 import type { Keyspace } from '../keyspace.js';
 import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
 import type { ReadLimits } from './chunk.js';
@@ -27,12 +28,6 @@ export interface ReadingResult {
 /** A snapshot has replaced the store's content during the read, so the caller must read again. */
 export type Replaced = 'replaced';
 
-/** Revisions of the store at the moment of a read. */
-export interface Revisions {
-  readonly currentRev: number;
-  readonly compactRev: number;
-}
-
 export interface BranchOptions {
   readonly succeeded: boolean;
   readonly at: Revisions;
@@ -51,7 +46,8 @@ export function planBranch(
 ): RangePlan[] | ReadRefusal {
   const requests = succeeded ? success : failure;
   for (const { revision } of requests) {
-    const refusal = refuseRevision(revision, at.currentRev, at.compactRev);
+    // A write has taken effect by now, so its response must not fail for a reason that the apply does not know.
+    const refusal = within === null ? refuseRead(revision, at) : refuseRevision(revision, at.currentRev, at.compactRev);
     if (refusal !== null) return refusal;
   }
   if (within !== null && within.main - 1 < at.compactRev) return 'compacted';

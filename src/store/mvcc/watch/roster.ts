@@ -90,9 +90,9 @@ export class Roster {
   }
 
   /** Cancels a watcher whose events a compaction has removed. Its id stays in use (W6). */
-  cancelCompacted(watcher: Watcher, compactRev: number): void {
+  cancelCompacted(watcher: Watcher, compactRev: number, cancelReason = ''): void {
     this.move(watcher, 'cancelled');
-    watcher.stream.send(compactedPart(watcher.id, compactRev));
+    watcher.stream.send({ ...compactedPart(watcher.id, compactRev), cancelReason });
   }
 
   #enter(watcher: Watcher, state: WatcherState): void {

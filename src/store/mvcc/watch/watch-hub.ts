@@ -1,4 +1,5 @@
 import { Age } from '../../../base/memory/index.js';
+import { SKIPPED_REASON } from '../../../base/wire/watch.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { MemorySizes, WatchSink, WatchStreamOptions } from '../types.js';
@@ -213,7 +214,19 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
 
   start(watcher: Watcher): void {
     this.roster.add(watcher, watcher.next > this.revision ? 'live' : 'behind');
-    if (watcher.next < watcher.compactRev) this.roster.cancelCompacted(watcher, watcher.compactRev);
+    if (watcher.next < watcher.compactRev) this.roster.cancelCompacted(watcher, this.#resumable(watcher.compactRev));
+    else this.#cancelIfSkipped(watcher);
+  }
+
+  /** Cancels a watcher whose client has seen a revision that a recovery has skipped. */
+  #cancelIfSkipped(watcher: Watcher): void {
+    const resumable = this.#resumable(watcher.startRev);
+    if (resumable > watcher.startRev) this.roster.cancelCompacted(watcher, resumable, SKIPPED_REASON);
+  }
+
+  /** Returns the first start revision from `start` on that does not follow a skipped revision. */
+  #resumable(start: number): number {
+    return this.space.skips.over(start - 1)?.to ?? start;
   }
 
   askProgress(stream: WatchStream): void {
@@ -283,6 +296,7 @@ export class WatchHub implements StreamHub, CatchUpHub, LiveReceiver {
     this.#catchUp.forget();
     for (const watcher of this.#allLive()) this.roster.fallBehind(watcher, lastSeen + 1);
     for (const watcher of this.roster.late) this.#retention.giveUp(watcher, space.compactRev);
+    for (const watcher of this.roster.late) this.#cancelIfSkipped(watcher);
   }
 
   close(): void {

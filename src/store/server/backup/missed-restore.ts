@@ -4,11 +4,12 @@ import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
 import type { Task } from '../../../base/util/time/task.js';
 import { runTask } from '../../../base/util/time/task.js';
+import { REVISION_JUMP } from '../../mvcc/index.js';
 import { readNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
 import { LogListing, listSnapshots } from './layout/listing.js';
 import { DAY_MS } from './plan/decide.js';
-import { REVISION_BUMP, RestoreSource } from './read/source.js';
+import { RestoreSource } from './read/source.js';
 
 export interface MissedRestoreParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'backend' | 'mvcc'> {
@@ -66,8 +67,8 @@ export class MissedRestore {
 
   *#check(): Task<void> {
     const { config, clusterId, mvcc, backup } = this.#parts;
-    // A restored cluster begins above REVISION_BUMP.
-    if (config.restoreFrom && mvcc.currentRev < REVISION_BUMP) {
+    // A restored cluster begins above REVISION_JUMP.
+    if (config.restoreFrom && mvcc.currentRev < REVISION_JUMP) {
       // The cluster has the newest state of its own history, but a time or a name asks for another state.
       const wantsNewest = !config.restoreTime && !config.restoreHistory;
       const isPresent = (history: string): boolean => wantsNewest && history.includes(`-${hex(clusterId)}-`);

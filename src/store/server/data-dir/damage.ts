@@ -88,7 +88,7 @@ export function acceptCopy({ disk, log }: Env, folders: Folders, lastIndex: numb
   disk.unlink(markFile(folders.dataDir));
   disk.fsyncDir(memberFolder(folders.dataDir));
   log.warn(
-    'the write-ahead log ends before its last sync, as in a copy of a running member; writes after the copy are missing. If this data directory is not a copy, its disk has lost writes',
+    'the write-ahead log ends before its last sync, as in a copy of a running member; the writes after its end are missing',
     { caller: 'store/server/data-dir/damage.ts', dir: logFolder(folders), 'last-index': lastIndex },
   );
 }

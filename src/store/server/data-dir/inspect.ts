@@ -10,7 +10,7 @@ import { membersAt } from '../state/conf-changes.js';
 import type { Damage } from './damage.js';
 import { readNotedDamage } from './damage.js';
 import type { Marker } from './markers.js';
-import { readFounders, readMarker, readNote } from './markers.js';
+import { identifyLog, readFounders, readMarker, readNote } from './markers.js';
 import type { Folders } from './paths.js';
 import * as paths from './paths.js';
 
@@ -55,6 +55,10 @@ export interface Files {
   readonly restoredAs: string | null;
   /** The member's name, if its last start had --force-new-cluster. */
   readonly forcedAs: string | null;
+  /** A start has begun to force a new cluster, and has not finished. */
+  readonly isForcing: boolean;
+  /** The log's folder is the one in which the member last ran, and no copy of it. */
+  readonly isOwnLog: boolean;
 }
 
 /** @throws BackendError ERR_FORMAT for a directory of a later format, about which nothing can be known */
@@ -66,6 +70,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
   const ownerOfStore = storeOwner(disk, store);
   const names = disk.list(member);
   const marker = readMarker(disk, dataDir);
+  const logIdentity = readNote(disk, dataDir, 'wal.identity');
   const hasStore = disk.list(store).some((name) => name === 'KEEL' || name.startsWith('db-'));
   const kept = [paths.keptSnapFolder(dataDir), paths.keptLogFolder(folders)].filter((dir) => disk.isDirectory(dir));
   // A marker without a store means that data was lost, since a first start creates the store before the marker.
@@ -92,6 +97,8 @@ export function inspect(disk: Disk, folders: Folders): Files {
     founders: readFounders(disk, dataDir),
     restoredAs: readNote(disk, dataDir, 'restored'),
     forcedAs: readNote(disk, dataDir, 'forced'),
+    isForcing: readNote(disk, dataDir, 'forcing') !== null,
+    isOwnLog: logIdentity !== null && logIdentity === identifyLog(disk, folders),
   };
 }
 

@@ -107,6 +107,14 @@ export function noteLogFolder(disk: Disk, folders: Folders): void {
   setNote(disk, folders.dataDir, 'wal.path', hasSeparateLog(folders) ? resolve(logFolder(folders)) : null);
 }
 
+/** Describes the log's folder, in words that change with a copy and stay after a reboot. Null if there is no folder to describe. */
+export function identifyLog(disk: Disk, folders: Folders): string | null {
+  const identity = disk.isDirectory(logFolder(folders)) ? disk.identify?.(logFolder(folders)) : undefined;
+  return identity === undefined
+    ? null
+    : `inode ${identity.inode}, created ${identity.createdAt || 'at an unknown time'}`;
+}
+
 /** Reads the IDs of the volumes on which --auto-rejoin has founded the cluster. Other clusters have none. */
 export function readFounders(disk: Disk, dataDir: string): string[] {
   return readNote(disk, dataDir, 'founders')?.match(/\b[0-9a-f]{16}\b/g) ?? [];

@@ -57,6 +57,7 @@ export const NOTES = [
   'etcd.members',
   'backup.doubt',
   'wal.path',
+  'wal.identity',
   'wal.replacing',
   'volume.id',
   'founders',
@@ -70,6 +71,7 @@ export const NOTES = [
   'removed.moving',
   'joined.urls',
   'tls.proof',
+  'forcing',
   'forced',
 ] as const;
 

@@ -2,6 +2,8 @@
 export interface CompactorView {
   readonly isLeader: boolean;
   readonly revision: number;
+  /** Returns the revision after which `count` revisions were written. */
+  revisionBefore(count: number): number;
   /** @param done is called when the compaction is applied, or has failed */
   compactTo(revision: number, done?: () => void): void;
 }
@@ -46,7 +48,7 @@ export class AutoCompactor {
   #byRevision(now: number): void {
     if (now < this.#nextRun) return;
     this.#nextRun = now + REVISION_CHECK_MS;
-    this.#compact(this.#view.revision - this.#retention);
+    this.#compact(this.#view.revisionBefore(this.#retention));
   }
 
   #byTime(now: number): void {

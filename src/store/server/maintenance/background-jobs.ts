@@ -121,6 +121,7 @@ export class BackgroundJobs {
       get revision() {
         return mvcc.currentRev;
       },
+      revisionBefore: (count) => mvcc.skips.before(mvcc.currentRev, count),
       compactTo: (revision, done) => this.#compactTo(revision, done),
     };
     const { autoCompactionMode, autoCompactionRetention } = config;

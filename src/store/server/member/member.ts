@@ -246,6 +246,7 @@ export class Member implements MemberApi, MemberEvents {
     if (!this.#fits(txnBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     if (!isTxnReadonly(req)) {
+      if (this.inside.mvcc.skips.isReadBy(req)) return done.fail(refusal('ERR_COMPACTED'));
       return this.#proposer.propose(InternalKind.TXN, raw, done, ctx, this.config.compactNearQuota ? txnCost(req) : 0);
     }
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);

@@ -118,7 +118,9 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   // A member with peers must not start from a copy: the peers rely on its vote, and on the entries that it has acknowledged.
   const isAlone = evidence === 'alone' && files.logOwner !== null && damage.logHasPeers !== true;
   const looksLikeCopy = files.noted === null && damage.endOfCopy !== null;
-  if (looksLikeCopy && (isAlone || forces)) return { kind: 'accept-copy' };
+  if (looksLikeCopy && forces) return { kind: 'accept-copy', forces };
+  if (looksLikeCopy && isAlone)
+    return files.isOwnLog ? stop(refuse.lostSyncedWrites(files, flags)) : { kind: 'accept-copy', forces };
   const isLogGone = files.noted === null && damage.part === 'log' && !files.hasLog && files.promise !== null;
   if (isLogGone && hasPeers) return { kind: 'replace-log' };
   if (repaired.includes(damage.part)) return stop(refuse.DAMAGED_AGAIN);
@@ -162,6 +164,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     // A member that has rejoined keeps --initial-cluster-state=new, and its log is empty until the leader fills it.
     if (!flags.autoRejoin) return refuse.foundedWithOtherFlags(owner, flags);
   }
+  // Finish an interrupted recovery even without the flag. A member that still has peers was not changed by it.
+  if (files.isForcing && log.isAlone) return { kind: 'force' };
   if (!wantsForce(files, flags)) {
     const mistaken = log.isAlone || log.name === flags.name ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;

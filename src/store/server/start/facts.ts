@@ -88,7 +88,9 @@ export type RespondingPeer = Peer & { readonly response: MembersResponse };
 export type Action =
   /** Leaves damage as it is, because no repair is possible. */
   | { readonly kind: 'give-up'; readonly damage: Damage; readonly why: string }
-  | { readonly kind: 'import' | 'lock' | 'open-store' | 'open-log' | 'accept-copy' | 'replace-log' | 'force' }
+  /** Goes on with a log that ends before its last sync. */
+  | { readonly kind: 'accept-copy'; readonly forces: boolean }
+  | { readonly kind: 'import' | 'lock' | 'open-store' | 'open-log' | 'replace-log' | 'force' }
   /** Treats a store that has diverged as damaged. */
   | { readonly kind: 'rebuild'; readonly reason: string }
   | { readonly kind: 'set-aside'; readonly damage: Damage; readonly parts: readonly DamagedPart[] }

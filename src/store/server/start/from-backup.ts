@@ -8,13 +8,14 @@ import { identitiesIn } from '../../../base/util/interfaces/packer.js';
 import { isoTime } from '../../../base/util/text/iso-time.js';
 import type { Task } from '../../../base/util/time/task.js';
 import { wait } from '../../../base/util/time/task.js';
+import { putCompactedJump, REVISION_JUMP } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { OFFLINE_RULES, openBackend } from '../../storage/backend/index.js';
 import type { Archive, Catalog } from '../backup/index.js';
 import { Replica, rangeText, readCatalogs, rebuild } from '../backup/index.js';
 import type { FlagNames } from '../backup/layout/file-bytes.js';
 import type { RebuildEvents } from '../backup/read/export.js';
-import { REVISION_BUMP, RestoreSource } from '../backup/read/source.js';
+import { RestoreSource } from '../backup/read/source.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError, restoreTargetOf } from '../config.js';
 import { bestEffort } from '../data-dir/damage.js';
@@ -23,7 +24,7 @@ import { downloadedStore, downloadFolder, memberFolder, storeFolder } from '../d
 import { rowsOf } from '../state/load.js';
 import type { Bootstrap } from './bootstrap.js';
 import { buildFromSnapshot } from './from-snapshot.js';
-import { bumpRevisionTo, CLUSTER_BUCKETS, membersOf, putMembers } from './restore.js';
+import { CLUSTER_BUCKETS, membersOf, putMembers } from './restore.js';
 import type { PeerView } from './source-views.js';
 import { mustCoverViews } from './source-views.js';
 
@@ -80,8 +81,8 @@ function* buildState(env: Env, log: Logger, config: MemberConfig, archive: Archi
   try {
     const reached = yield* rebuild(replica, archive, catalog, restoreTargetOf(config), loggedEvents(env, log));
     // Bump past every history: clients may have seen later revisions than the restored one, even in a cluster from an earlier restore.
-    const bumped = REVISION_BUMP + Math.max(...catalogs.map(({ newest }) => newest?.revision ?? 0));
-    bumpRevisionTo(backend, bumped);
+    const bumped = REVISION_JUMP + Math.max(...catalogs.map(({ newest }) => newest?.revision ?? 0));
+    putCompactedJump(backend, bumped);
     backend.endLocal();
     yield* wait((done) => backend.flush(done));
     log.info('read the backup', {

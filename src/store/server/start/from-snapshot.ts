@@ -5,13 +5,13 @@ import type { Env } from '../../../base/util/interfaces/env.js';
 import type { ObjectStore } from '../../../base/util/interfaces/object-store.js';
 import type { Task } from '../../../base/util/time/task.js';
 import { wait } from '../../../base/util/time/task.js';
+import { putCompactedJump, REVISION_JUMP } from '../../mvcc/index.js';
 import { BboltReader, blockReader, hasTrailer, TRAILER_BYTES } from '../../storage/bbolt/index.js';
-import { REVISION_BUMP } from '../backup/read/source.js';
 import type { MemberConfig } from '../config.js';
 import { COPIES_HAVE_NO_KEYS, isMarker } from '../data-dir/markers.js';
 import { downloadedStore, downloadFolder } from '../data-dir/paths.js';
 import { buildStore } from './build-store.js';
-import { bumpRevisionTo, CLUSTER_BUCKETS, checkSnapshot } from './restore.js';
+import { CLUSTER_BUCKETS, checkSnapshot } from './restore.js';
 
 const DOWNLOAD_BYTES = 4 << 20;
 const BLOCK_BYTES = 64 << 10;
@@ -31,24 +31,24 @@ export function* buildFromSnapshot(env: Env, config: MemberConfig, store: Object
   const file = blockReader(disk, path, BLOCK_BYTES);
   if (isMarker(file)) throw new Error(`the file is Keel's marker, and has no keys. ${COPIES_HAVE_NO_KEYS}`);
   const database = new BboltReader(file);
-  const { revision } = checkSnapshot(database, REVISION_BUMP);
+  const { fileRevision, revision } = checkSnapshot(database, REVISION_JUMP);
   yield* buildStore(env, downloadedStore(config.dataDir), {
     database,
     skipped: CLUSTER_BUCKETS,
     stateHash: 0,
     onRow: () => {},
     finish: (backend) => {
-      bumpRevisionTo(backend, revision);
+      putCompactedJump(backend, revision);
       backend.endLocal();
     },
   });
   disk.unlink(path);
   env.log.info('read the snapshot file', {
     caller: 'store/server/start/from-snapshot.ts',
-    'snapshot-revision': revision - REVISION_BUMP,
+    'snapshot-revision': fileRevision,
     'new-revision': revision,
   });
-  return `a snapshot of revision ${revision - REVISION_BUMP}`;
+  return `a snapshot of revision ${fileRevision}`;
 }
 
 /** Copies the object to `path`, and checks the SHA-256 at its end. */

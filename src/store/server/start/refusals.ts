@@ -222,6 +222,14 @@ const RESCUE: Readonly<Record<DamagedPart, string>> = {
     'or restore its last backup into a new directory (keelutl snapshot restore), and keep this one',
 };
 
+export function lostSyncedWrites({ forcedAs }: Files, { dataDir }: Flags): string {
+  const note = forcedAs === null ? '' : `delete ${notePath(dataDir, 'forced')} and `;
+  return (
+    'the disk has lost writes that this member may have acknowledged, and it has no peers that hold them; ' +
+    `restore a backup that has them, or, to go on without them, ${note}start once with --force-new-cluster`
+  );
+}
+
 export function noPeersNamed(part: DamagedPart): string {
   return `--initial-cluster names no peers to repair it from; if it has some, name them there; else ${RESCUE[part]}`;
 }

@@ -5,7 +5,7 @@ import type { Env } from '../../../base/util/interfaces/env.js';
 import type { Task } from '../../../base/util/time/task.js';
 import { runTask, wait } from '../../../base/util/time/task.js';
 import { ConfChange, entryWire } from '../../../base/wire/index.js';
-import { encodeRevision } from '../../mvcc/index.js';
+import { mainOf, putCompactedJump, putJump, REVISION_JUMP } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import { continueCrc } from '../../storage/backend/row.js';
@@ -46,10 +46,10 @@ export interface RestoreOptions {
   readonly initialClusterToken: string;
   readonly advertisePeerUrls: readonly string[];
   /**
-   * Added to the newest revision, and the result is marked as compacted. So a watcher that resumes from a revision of the old cluster is
-   * told that its revision was compacted. With 0, nothing is bumped or marked.
+   * Added to the newest revision, and the result is marked as compacted. With 0, the file is restored exactly. By default, the revision
+   * jumps by REVISION_JUMP, and the history is kept.
    */
-  readonly bumpRevision: number;
+  readonly bumpRevision?: number | undefined;
   /** As in a member, a store with fewer rows than `checkpointRows` gets no index checkpoint. */
   readonly tuning?: Pick<MemberTuning, 'checkpointRows'>;
   /** Called for each row, first while the file is checked and then while it is written. */
@@ -62,15 +62,13 @@ export interface Restored {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly members: readonly MemberRecord[];
-  /** Newest revision, including the bump. */
+  /** Newest revision, including the jump. */
   readonly revision: number;
   /** Buckets that etcd does not have, which were left out. */
   readonly skipped: readonly string[];
 }
 
 type RestoreCallback = (err: Error | null, restored: Restored | null) => void;
-
-const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
 
 /** The buckets that describe the old cluster itself, and that a restore leaves out. */
 export const CLUSTER_BUCKETS: readonly Bucket[] = [Bucket.members, Bucket.membersRemoved, Bucket.cluster];
@@ -124,7 +122,7 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
     if (readMarker(disk, dataDir) !== 'own') writeMarker(disk, paths.snapFolder(dataDir), 'own');
     noteLogFolder(disk, options);
     stampAnew(env, dataDir, plan.memberId);
-    noteSource(env, dataDir, `restored by keelutl from a snapshot of revision ${plan.revision - plan.bump}`);
+    noteSource(env, dataDir, `restored by keelutl from a snapshot of revision ${plan.fileRevision}`);
     disk.rename(`${making}/keel`, paths.storeFolder(dataDir));
     disk.fsyncDir(paths.memberFolder(dataDir));
     disk.removeTree(making);
@@ -142,7 +140,8 @@ function* restore(env: Env, options: RestoreOptions, database: BboltReader): Tas
 interface Plan extends Omit<Restored, 'clusterId'> {
   readonly boot: Bootstrap;
   readonly confState: { readonly voters: bigint[]; readonly learners: bigint[] };
-  readonly bump: number;
+  readonly fileRevision: number;
+  readonly bumpRevision: number | undefined;
   readonly checkpointRows: number;
   /** Reports the bytes of the rows that are written. */
   readonly onWritten: (bytes: number) => void;
@@ -153,7 +152,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls, bumpRevision } = options;
   const names = { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls };
   const boot = bootstrapNew({ ...memberDefaults(name), ...names });
-  const { revision, total } = checkSnapshot(reader, bumpRevision, options.onProgress);
+  const { fileRevision, revision, total } = checkSnapshot(reader, bumpRevision ?? REVISION_JUMP, options.onProgress);
   const members = membersOf(boot);
   return {
     memberId: boot.memberId,
@@ -162,7 +161,8 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
     skipped: reader.buckets().flatMap((bucket) => (bucketNumber(bucket.name) === 0 ? [bucket.name] : [])),
     boot,
     confState: { voters: members.map((member) => member.id), learners: [] },
-    bump: bumpRevision,
+    fileRevision,
+    bumpRevision,
     checkpointRows: (options.tuning ?? defaultTuning).checkpointRows,
     onWritten: (bytes) => options.onProgress?.('write', bytes, total),
   };
@@ -170,14 +170,15 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
 
 /**
  * Reads the whole file, and refuses one that cannot be restored.
- * @returns the revision after the bump, and the total bytes of the rows
+ * @returns the revision before and after the jump, and the total bytes of the rows
  * @throws ConfigError, BboltError
  */
 export function checkSnapshot(
   reader: BboltReader,
   bumpRevision: number,
   onProgress?: RestoreOptions['onProgress'],
-): { revision: number; total: number } {
+): { fileRevision: number; revision: number; total: number } {
+  let compacted = 0;
   let isUsed = false;
   let total = 0;
   let unreadable: unknown = null;
@@ -187,6 +188,7 @@ export function checkSnapshot(
     isUsed ||= bucket === 'key' || bucket === 'members';
     try {
       if (bucket !== 'key') mustBeReadable(bucket, key, value);
+      if (bucket === 'meta' && String(key).endsWith('CompactRev')) compacted = Math.max(compacted, mainOf(value));
     } catch (err) {
       unreadable ??= err;
     }
@@ -199,7 +201,8 @@ export function checkSnapshot(
   }
   const revision = status.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) throw new ConfigError(`the revision would be beyond 2^53: ${revision}`);
-  return { revision, total };
+  // A compaction of etcd 3.5 may have deleted the newest row.
+  return { fileRevision: Math.max(1, status.revision, compacted), revision, total };
 }
 
 /**
@@ -262,8 +265,10 @@ function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): 
   let written = 0;
   const last = plan.boot.entries.at(-1)!;
   const index = indexFor(database);
+  // --bump-revision can reach the same revision as the default jump, with another history.
+  const kindOfJump = plan.bumpRevision === undefined ? [0n] : [];
   const clusterId = (): bigint =>
-    clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision)]);
+    clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision), ...kindOfJump]);
   yield* buildStore(env, dir, {
     database,
     skipped: CLUSTER_BUCKETS,
@@ -278,11 +283,12 @@ function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): 
     finish: (backend) => {
       backend.adopt({ memberId: plan.memberId, clusterId: clusterId() });
       putMembers(backend, plan.members);
-      if (plan.bump > 0) bumpRevisionTo(backend, plan.revision);
+      if (plan.bumpRevision === undefined) putJump(backend, { from: plan.fileRevision, to: plan.revision });
+      else if (plan.bumpRevision > 0) putCompactedJump(backend, plan.revision);
       backend.setApplied(last.index, last.term);
     },
   });
-  // The row of a bump is newer than the checkpoint, so the start reads it from the store.
+  // The row of a jump is newer than the checkpoint, so the start reads it from the store.
   const walk = index.rows >= plan.checkpointRows ? index.checkpoint() : null;
   if (walk !== null) yield* writeFirstCheckpoint(env.disk, dir, walk, last);
   return clusterId();
@@ -298,14 +304,6 @@ export function putMembers(backend: StoredBackend, members: readonly MemberRecor
     backend.put(Bucket.members, Buffer.from(hex(member.id)), Buffer.from(member.json()), -1);
   }
   backend.setConfState(Buffer.from(confStateJson({ voters: members.map(({ id }) => id), learners: [] })));
-}
-
-/** Raises the store's revision, and marks all earlier revisions as compacted. */
-export function bumpRevisionTo(backend: StoredBackend, revision: number): void {
-  // Write an empty row, as etcdutl does. It makes the bumped revision the newest revision, and keeps the hashes equal to etcd's.
-  const key = encodeRevision(revision, 0);
-  backend.put(Bucket.key, key, Buffer.alloc(0), -1);
-  backend.put(Bucket.meta, SCHEDULED_COMPACT, key);
 }
 
 function* writeLog(wal: Wal, { boot: { entries }, members, confState }: Plan): Task<void> {

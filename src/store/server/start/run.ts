@@ -14,6 +14,7 @@ import type { Damage, DamagedPart } from '../data-dir/damage.js';
 import { acceptCopy, DamageError, damageOf, setAside } from '../data-dir/damage.js';
 import { inspect, inspectRemains } from '../data-dir/inspect.js';
 import {
+  identifyLog,
   lockDataDir,
   noteLogFolder,
   noteSource,
@@ -37,6 +38,7 @@ import { importEtcdData } from './import/index.js';
 import { reportLaterWrites } from './later-writes.js';
 import { awaitListing, withList } from './listed.js';
 import { initialRootHash } from './root-password.js';
+import { skipRevisions } from './skip-revisions.js';
 import { askForViews } from './source-views.js';
 import { Storage } from './storage.js';
 import { answeredWithoutTls, plaintextPeers, Survey } from './survey.js';
@@ -48,6 +50,9 @@ class StartRefusal extends ConfigError {}
 export function isDataFailure(err: unknown): boolean {
   return err instanceof StartRefusal || err instanceof DamageError;
 }
+
+/** Only these actions read the data, so only their errors count as damage. Any other action would fail again at every turn. */
+const READING: readonly Action['kind'][] = ['open-store', 'open-log', 'force', 'serve'];
 
 const FORCED_EMPTY =
   '--force-new-cluster has nothing to force, so this member starts an empty cluster; ' +
@@ -126,9 +131,7 @@ class Start {
           }
           yield* this.#act(action, facts);
         } catch (err) {
-          // Only these actions read the data, so only their errors count as damage. Any other action would fail again at every turn.
-          const reads = action.kind === 'open-store' || action.kind === 'open-log' || action.kind === 'serve';
-          this.#damage = reads ? damageOf(err as Error, config) : null;
+          this.#damage = READING.includes(action.kind) ? damageOf(err as Error, config) : null;
           if (this.#damage === null) throw err;
         }
       }
@@ -191,6 +194,8 @@ class Start {
       case 'replace-log':
         return storage.replaceLog();
       case 'accept-copy':
+        // Once the mark is gone, nothing else shows the loss. A start after a crash must still skip revisions.
+        if (action.forces) setNote(env.disk, config.dataDir, 'forcing', '');
         yield* storage.close();
         return acceptCopy(env, config, Math.max(facts.damage?.endOfCopy ?? 0, facts.store?.applied ?? 0));
       case 'rebuild':
@@ -298,10 +303,13 @@ class Start {
       const { appliedIndex } = storage.backend;
       yield* reportLaterWrites(env, backupUrl, { clusterId: metadata.clusterId, history, appliedIndex, entries });
     }
+    setNote(env.disk, dataDir, 'forcing', '');
     yield* forceNewCluster(env, this.#config, storage);
+    yield* skipRevisions(env, dataDir, storage);
     stampAnew(env, dataDir, metadata.nodeId);
     noteSource(env, dataDir, `forced from the data of member ${name}`);
     setNote(env.disk, dataDir, 'forced', name);
+    setNote(env.disk, dataDir, 'forcing', null);
   }
 
   *#beginSurvey({ store, log, files }: Facts): Task<void> {
@@ -375,6 +383,8 @@ class Start {
     disk.guard?.pin(storeFolder(config.dataDir));
     this.#mark();
     noteLogFolder(disk, config);
+    setNote(disk, config.dataDir, 'wal.identity', identifyLog(disk, config));
+    setNote(disk, config.dataDir, 'forcing', null);
     // Forget the volume ID, since a volume takes part in at most one founding.
     setNote(disk, config.dataDir, 'volume.id', null);
     setNote(disk, config.dataDir, 'restored', null);

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { STORAGE_VERSION } from '../../../base/release/versions.js';
 import { EventType, KeyValue } from '../../../base/wire/index.js';
 import { mainOf } from '../../../store/mvcc/revision.js';
+import { Skips } from '../../../store/mvcc/skips.js';
 import { BboltReader, checkFile, mustBeKnownVersion, mustBeReadable } from '../../../store/storage/bbolt/index.js';
 import type { KeyEvent } from '../../keys/event-reader.js';
 import type { KeyRange } from '../../keys/ranges.js';
@@ -26,9 +27,11 @@ export interface SnapshotJob {
 /** Checks a snapshot file, and gives `work` its states since its last compaction. */
 export function withSnapshot(job: SnapshotJob, work: (source: Required<Source>) => Promise<void>): Promise<void> {
   return withDatabaseFile(job.path, async (file) => {
-    const { oldest, newest } = check(job, file);
+    const { oldest, newest, skips } = check(job, file);
     const store = await SortedStore.open(join(job.dir, 'snapshot'), { create: true });
     const at = (revision: number): Promise<State> => {
+      if (skips.over(revision))
+        throw new Fail(Exit.ERROR, `a recovery has skipped revision ${revision} of ${job.path}`);
       if (revision >= oldest && revision <= newest) return sort(changesUpTo(job, file, revision), revision, store);
       throw new Fail(Exit.ERROR, `${job.path} has the revisions ${oldest} to ${newest}, and not revision ${revision}`);
     };
@@ -48,9 +51,11 @@ export function withSnapshot(job: SnapshotJob, work: (source: Required<Source>) 
   });
 }
 
-function check({ io, path }: SnapshotJob, file: DatabaseFile): { oldest: number; newest: number } {
+function check({ io, path }: SnapshotJob, file: DatabaseFile): { oldest: number; newest: number; skips: Skips } {
   let oldest = 1;
-  const { revision, version } = checkFile(new BboltReader(file), (bucket, key, value) => {
+  const skips = new Skips();
+  const { revision, version } = checkFile(new BboltReader(file), (bucket, key, value, kv) => {
+    if (kv?.key === '') skips.add(mainOf(key), value);
     if (bucket !== 'meta' || !key.toString().endsWith('CompactRev')) return;
     mustBeReadable(bucket, key, value);
     oldest = Math.max(oldest, mainOf(value));
@@ -63,7 +68,7 @@ function check({ io, path }: SnapshotJob, file: DatabaseFile): { oldest: number;
   } finally {
     progress.clear();
   }
-  return { oldest, newest: Math.max(oldest, revision) };
+  return { oldest, newest: Math.max(oldest, revision), skips };
 }
 
 /** A change of a selected key. Its buffers are valid until the next change is read. */

@@ -12,6 +12,9 @@ function run(mode: 'periodic' | 'revision', retention: number, untilMs: number, 
     get revision() {
       return Math.floor((now / MINUTE) * perMinute);
     },
+    revisionBefore(count) {
+      return this.revision - count;
+    },
     compactTo: (revision) => done.push([now / MINUTE, revision]),
   });
   for (; now <= untilMs; now += 1000) compactor.tick(now);
@@ -37,6 +40,7 @@ describe('automatic compaction', () => {
     const compactor = new AutoCompactor('revision', 1, 0, {
       isLeader: false,
       revision: 100,
+      revisionBefore: (count) => 100 - count,
       compactTo: () => expect.unreachable(),
     });
     compactor.tick(HOUR);

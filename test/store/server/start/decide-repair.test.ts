@@ -102,9 +102,21 @@ describe('a log that is gone', () => {
 
 describe('a log that ends before its mark', () => {
   const copy = { endOfCopy: 12 };
+  const OWN_LOG = { isOwnLog: true };
 
   test.each<[string, Case, RegExp]>([
     ['a single voter', { hasPeers: false }, /^accept-copy$/],
+    [
+      'a single voter in its own folder',
+      { hasPeers: false, files: OWN_LOG },
+      /^give-up.*, start once with --force-new/,
+    ],
+    ['a single voter that accepts the loss', { hasPeers: false, files: OWN_LOG, flags: FORCES }, /^accept-copy$/],
+    [
+      'a single voter whose flag was left on',
+      { hasPeers: false, files: { ...OWN_LOG, forcedAs: 'a' }, flags: FORCES },
+      /^give-up.*delete \/d\/member\/forced and start once/,
+    ],
     ['a member that forces a new cluster', { hasPeers: true, flags: FORCES }, /^accept-copy$/],
     ['a member with peers', { hasPeers: true }, /^set-aside log$/],
     ['a member that may have peers', { flags: LISTED_ALONE }, /^give-up/],

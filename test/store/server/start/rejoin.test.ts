@@ -6,6 +6,7 @@ import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/env/cluster.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import { readerOf, restoreMembers, snapshotOf } from '../../../../src/sim/selftest/scenarios/restored.js';
+import { REVISION_JUMP } from '../../../../src/store/mvcc/index.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import type { MemberInfo } from '../../../../src/store/server/index.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
@@ -33,8 +34,9 @@ class Rejoining extends Serving {
   get isWhole(): boolean {
     const { listed, nodes } = this;
     const isVoter = ({ ready, member }: SimNode): boolean =>
-      ready && listed.some(({ id, isLearner }) => id === member?.memberId && !isLearner) && member?.revision === 2;
-    return listed.length === nodes.length && nodes.every(isVoter);
+      ready && listed.some(({ id, isLearner }) => id === member?.memberId && !isLearner);
+    const hasPut = ({ member }: SimNode): boolean => (member?.revision ?? 0) % REVISION_JUMP === 2;
+    return listed.length === nodes.length && nodes.every(isVoter) && nodes.every(hasPut);
   }
 
   expectWhole(): void {
@@ -243,7 +245,7 @@ describe('a member with --auto-rejoin that has lost its data directory', () => {
     cluster.startAll();
     cluster.run(60_000, () => cluster.nodes.every(({ member }) => member?.configuration.voters.length === 3));
     expect(cluster.members().map(({ revision, isLearner }) => `${revision} ${isLearner}`)).toEqual(
-      Array(3).fill('2 false'),
+      Array(3).fill(`${REVISION_JUMP + 2} false`),
     );
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { hex } from '../../../../src/base/util/bytes/hex.js';
 import { ConfChange } from '../../../../src/base/wire/index.js';
+import { jumpOrigin } from '../../../../src/store/mvcc/skips.js';
 import { inspect } from '../../../../src/store/server/data-dir/inspect.js';
 import { lockDataDir, writeMarker } from '../../../../src/store/server/data-dir/markers.js';
 import { clusterIdOf } from '../../../../src/store/server/ids.js';
@@ -93,6 +94,20 @@ describe('a restored member', () => {
       revisionKey(6),
     ]);
     expect(store.rowCount).toBe(3 + 3 + 4);
+  });
+
+  test('skips revisions by default, and keeps the history', () => {
+    const host = new Host();
+    expect(restore(host, { bumpRevision: undefined }).revision).toBe(1_000_000_005);
+    const store = host.openStore();
+    expect(jumpOrigin(store.get(Bucket.key, revisionKey(1_000_000_005))!)).toBe(5);
+    expect(store.get(Bucket.meta, SCHEDULED)).toBeUndefined();
+  });
+
+  test('shares its cluster ID only with members that have the same jump', () => {
+    const idWith = (name: string, bumpRevision?: number) => restore(new Host(), { name, bumpRevision }).clusterId;
+    expect(idWith('b')).toBe(idWith('a'));
+    expect(new Set([undefined, 0, 5, 1_000_000_000].map((bump) => idWith('a', bump))).size).toBe(4);
   });
 
   test('may come from a cluster that had members but no keys', () => {

@@ -39,7 +39,7 @@ describe('the first start of a new cluster', () => {
     expect(open(host)).toMatchObject({ memberId: OWN.nodeId, clusterId: OWN.clusterId });
     expect(host.logged('starting as a member of a new cluster')).toEqual([{ ...CALLER, ...OWN_IDS }]);
     host.restart();
-    expect(host.disk.list('/d/member')).toEqual(['keel', 'lock', 'snap', 'wal', 'wal.synced']);
+    expect(host.disk.list('/d/member')).toEqual(['keel', 'lock', 'snap', 'wal', 'wal.identity', 'wal.synced']);
     expect(promiseOf(host)).toEqual({ metadata: OWN, term: 1, vote: 0n });
   });
 
@@ -206,7 +206,8 @@ describe('--force-new-cluster', () => {
     const host = served();
     const peers = [host.peer('b'), host.peer('d')];
     const began = host.ms;
-    expect(open(host, flags).inside.raft.lastIndex).toBe(5 + 2);
+    // The two removals and the jump have an index each.
+    expect(open(host, flags).inside.raft.lastIndex).toBe(5 + 3);
     expect(peers.map(({ asked }) => asked.length)).toEqual([1, 1]);
     expect(Math.floor((host.ms - began) / 100)).toBe(20);
     expect(host.read('/d/member/forced')).toBe('a\n');

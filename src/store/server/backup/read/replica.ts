@@ -1,8 +1,6 @@
 import type { Env, IoCallback, KvRow } from '../../../../base/util/interfaces/env.js';
-import { nullLogger } from '../../../../base/util/interfaces/log.js';
 import type { Task } from '../../../../base/util/time/task.js';
 import { wait } from '../../../../base/util/time/task.js';
-import { ConfChange } from '../../../../base/wire/index.js';
 import type { TokenProvider } from '../../../auth/index.js';
 import { makeTokens } from '../../../auth/index.js';
 import type { MvccStore } from '../../../mvcc/index.js';
@@ -11,13 +9,10 @@ import type { Entry } from '../../../raft/index.js';
 import type { StoredBackend } from '../../../storage/backend/index.js';
 import { Bucket, OFFLINE_RULES, openBackend } from '../../../storage/backend/index.js';
 import { SnapshotImport } from '../../../storage/snapshot/index.js';
-import { RequestIds } from '../../ids.js';
-import { Applier } from '../../state/applier.js';
-import { confStateJson, memberChange } from '../../state/conf-changes.js';
+import type { Applier } from '../../state/applier.js';
 import type { ReplicatedState } from '../../state/load.js';
 import { openState, reloadState } from '../../state/load.js';
-import { Quota } from '../../state/quota.js';
-import { SlowApplies } from '../../state/slow-applies.js';
+import { offlineApplier } from '../../state/offline-applier.js';
 import type { Chunks } from '../layout/file-bytes.js';
 import type { BackupFile } from '../layout/layout.js';
 import { readSnapshot } from '../layout/snapshot-file.js';
@@ -89,34 +84,9 @@ export class Replica {
     mvcc.suspend();
     yield* wait((done) => incoming.install(done));
     yield* reloadState(this.#env.clock, this.#state, preload);
-    this.#applier = this.#makeApplier();
+    this.#applier = offlineApplier(this.#env.clock, this.#state, this.#tokens);
     this.loadedCompactRev = Math.max(0, mvcc.compactRev);
     this.#reportedRev = this.loadedCompactRev;
-  }
-
-  #makeApplier(): Applier {
-    const { backend, membership, alarms } = this.#state;
-    const changeMembers = (entry: Entry): void => {
-      const change = memberChange(ConfChange.decode(entry.data));
-      if (membership.check(change, change.maxLearners ?? Number.POSITIVE_INFINITY) !== null) return;
-      membership.apply(change);
-      const ids = (areLearners: boolean) =>
-        membership.all().flatMap(({ id, isLearner }) => (isLearner === areLearners ? [id] : []));
-      backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
-    };
-    return new Applier(
-      { ...this.#state, tokens: this.#tokens },
-      {
-        log: nullLogger,
-        ids: new RequestIds(0n, 0),
-        proposals: { applied: () => undefined },
-        quota: new Quota(Number.POSITIVE_INFINITY, { memberId: 0n, size: 0, proposeAlarm: () => {} }, alarms),
-        confChanges: { apply: changeMembers },
-        divergence: { applied: () => {} },
-        slowApplies: new SlowApplies(this.#env.clock, nullLogger, Number.POSITIVE_INFINITY),
-        agreement: { check: () => {} },
-      },
-    );
   }
 
   /** Applies entries, and completes any compaction that they start. */

@@ -4,9 +4,6 @@ import type { Task } from '../../../../base/util/time/task.js';
 import { wait } from '../../../../base/util/time/task.js';
 import { listHistories } from '../layout/listing.js';
 
-/** Added to the backup's newest revision. It exceeds the number of revisions that a lost cluster can have made since its last upload. */
-export const REVISION_BUMP = 1_000_000_000;
-
 export type SourceContent =
   | { readonly kind: 'backup'; readonly store: ObjectStore; readonly histories: readonly string[] }
   | { readonly kind: 'file'; readonly store: ObjectStore; readonly name: string };

@@ -159,7 +159,7 @@ describe('an import', () => {
       expect(start(host)).toBe('');
       host.node.crash('process');
     }
-    expect(host.node.disk.list('/m1/member')).toEqual(['keel', 'lock', 'snap', 'wal', 'wal.synced']);
+    expect(host.node.disk.list('/m1/member')).toEqual(['keel', 'lock', 'snap', 'wal', 'wal.identity', 'wal.synced']);
   });
 
   test('of a single member takes another name and address', () => {
