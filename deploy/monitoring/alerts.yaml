@@ -168,7 +168,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} runs in a cluster that was founded without the data of its backup.'
+          summary: '{{ $labels.instance }} runs without the data that --restore-from names.'
           runbook_url: docs/store/monitoring.md#keelrestoremissed
 
       - alert: KeelBackupVanished

@@ -7,6 +7,7 @@ import { Faults } from './faults.js';
 import { callMember } from './member-channel.js';
 import type { Exit, ProcessState } from './member-process.js';
 import { MemberProcess } from './member-process.js';
+import { resetHistoryFlags } from './reset-histories.js';
 import type { LogSubject } from './short-lines.js';
 import { statusLine } from './status.js';
 import type { StoredMember } from './stored-members.js';
@@ -120,7 +121,11 @@ export class LocalMembers {
           peerUrls: one.peerURLs,
         }))
       : undefined;
-    const flags = { ...(this.token !== null && { 'initial-cluster-token': this.token }), ...settings.flags };
+    const flags = {
+      ...(this.token !== null && { 'initial-cluster-token': this.token }),
+      ...settings.flags,
+      ...resetHistoryFlags(this.#config.dataDir, settings),
+    };
     process.start([...memberArgs(this.config, { ...settings, flags }, joins), ...logLevelOf(settings), ...moreFlags]);
     // A member that does not respond in time still gets the message.
     if (this.faults.list().length > 0) this.faults.send().catch(() => {});

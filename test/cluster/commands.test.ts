@@ -208,6 +208,21 @@ describe('keel cluster', needsSystem('linux'), () => {
     expect(await endpointOf(cluster)).toMatch(/^http:/);
   });
 
+  test('after reset, up starts an empty cluster beside the backup of the deleted one', async () => {
+    await using cluster = await LocalCluster.of(['a']);
+    const backup = join(cluster.dir, 'backup');
+    cluster.edit('"flags": {}', `"flags": ${JSON.stringify({ 'backup-url': pathToFileURL(backup).href })}`);
+    for (let round = 0; round < 3; round++) {
+      await cluster.ok('up -d');
+      const endpoint = await endpointOf(cluster);
+      await using client = new KeelClient({ endpoints: endpoint });
+      expect((await client.put('key', 'value')).header.revision).toBe(2);
+      await expect.poll(async () => (await fetch(`${endpoint}/metrics`)).text()).toMatch(/^keel_backup_revision 2$/m);
+      await cluster.ok('stop');
+      expect(await cluster.ok('reset --yes')).toContain('the backup keeps the old keys');
+    }
+  });
+
   test(
     'a running cluster of the previous release takes commands, and its folder takes faults',
     needs('keel-previous'),

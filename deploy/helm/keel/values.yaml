@@ -87,6 +87,8 @@ backup:
   retention: 7d
   # Public keys from age-keygen, separated by commas.
   encryptTo: ""
+  # Pods with empty volumes wait while the backup has keys. To start empty on purpose, give the histories that their log names.
+  ignoreHistory: ""
   # A restore uses these settings too.
   s3:
     # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role, use serviceAccount.annotations instead.

@@ -20,14 +20,14 @@ export function open(
   env: RealEnv,
   config: MemberConfig,
   peers: PeerAddresses,
-  { reopens = false } = {},
+  options: Parameters<typeof openMember>[4] = {},
 ): Promise<Member> {
   return new Promise((resolve, reject) => {
     const opened = (err: Error | null, member: Member | null): void => {
       if (member !== null) resolve(member);
       else reject(err ?? new Error('the member could not be opened'));
     };
-    openMember(env, config, opened, peers.addresses, { reopens });
+    openMember(env, config, opened, peers.addresses, options);
   });
 }
 

@@ -5,6 +5,7 @@ import { CertificateExpiries } from '../../base/env/tls/index.js';
 import { poolsOf } from '../../base/memory/index.js';
 import { requireNode } from '../../base/release/node-version.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
+import type { Pages } from '../gateway/index.js';
 import { httpServerOf, tryRead, waitingPodPagesOf } from '../gateway/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
@@ -37,6 +38,7 @@ const BLOCK_CACHE_BYTES_MAX = 2 << 20;
  * Starts a member: opens its data directory (creates it if needed), binds its ports, and joins its cluster, then resolves. Clients are served
  * from `ready` on, and clients that connect earlier wait. With `config.autoRejoin` or `config.membersFile` and an empty directory, the
  * promise resolves only after the other members have responded. So start all members of a new cluster before you await any of them.
+ * With `config.backupUrl` and an empty directory, it does not resolve while that backup has keys or cannot be listed, unless a cluster runs.
  *
  * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be opened, TlsError
  * for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use, the folder is unchanged, except for a
@@ -74,6 +76,7 @@ export async function startMemberOn(
   const ports: OpenPort[] = [];
   const expiries = new CertificateExpiries(env.log);
   let tlsWait: TlsWait | undefined;
+  let hasAwaitedBackup = false;
   try {
     // A tracer holds no timer and no connection before its first span, so a failed start need not close it.
     const tracer = await openTracer(options, env.log);
@@ -98,9 +101,16 @@ export async function startMemberOn(
     env.net.dialFrom(localAddressOf(config, env.log));
     tlsWait = new TlsWait(env, config);
     answerProbesWhile(tlsWait, ports);
+    const probePages = waitingPodPagesOf(tlsWait, null);
+    const onBackupWait = (): void => {
+      if (!hasAwaitedBackup) answerProbes(probePages, ports, ['metrics', 'all', 'http']);
+      hasAwaitedBackup = true;
+    };
+    const openWith = (initialCluster: MemberConfig['initialCluster']): Promise<Member> =>
+      open(env, { ...config, initialCluster }, peers, { onBackupWait });
     const openDiscovered = async (): Promise<Member> =>
-      open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);
-    const member = await (discovers ? openDiscovered() : open(env, config, peers)).catch((err) => {
+      openWith(await discoverCluster(env, config, domain, discoverySrvName));
+    const member = await (discovers ? openDiscovered() : openWith(config.initialCluster)).catch((err) => {
       // A restart needs no DNS, unless the store that lists the peers is damaged.
       if (domain === '' || discovers || err.code !== 'ERR_DAMAGED') throw err;
       env.log.warn('looking for peers in DNS', { error: err.message });
@@ -124,8 +134,12 @@ export async function startMemberOn(
     tlsWait?.close();
     expiries.close();
     for (const { port } of ports) port.destroy();
+    const isReplaced = hasAwaitedBackup && env.disk.guard.check() !== null;
     await new Promise<void>((done) => env.close(done));
-    throw err;
+    if (!isReplaced) throw err;
+    // The lock and the guard belong to the empty directory, so the volume that has taken its place needs a new start.
+    env.log.info('the empty data directory was replaced, and the member starts again');
+    return startMemberOn(makeEnv, given);
   }
 }
 
@@ -138,10 +152,15 @@ export function readsLinearizably({ member }: RunningMember): Promise<boolean> {
 function answerProbesWhile(tlsWait: TlsWait, ports: readonly OpenPort[]): void {
   tlsWait.onWaiting = () => {
     tlsWait.onWaiting = () => {};
-    const probes = httpServerOf(waitingPodPagesOf(tlsWait, null));
-    for (const { serves, port } of ports)
-      port.serve({ acceptHttp2: null, http1: serves === 'metrics' ? probes : null });
+    answerProbes(waitingPodPagesOf(tlsWait, null), ports, ['metrics']);
   };
+}
+
+/** Serves the pages on these kinds of ports until the member is open, and closes all other connections. */
+function answerProbes(pages: Pages, ports: readonly OpenPort[], kinds: readonly OpenPort['serves'][]): void {
+  const probes = httpServerOf(pages);
+  for (const { serves, port } of ports)
+    port.serve({ acceptHttp2: null, http1: kinds.includes(serves) ? probes : null });
 }
 
 /** Whether no member has written to the directory, so that the start needs to know the initial cluster. */

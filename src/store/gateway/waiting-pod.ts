@@ -3,8 +3,8 @@ import { httpError } from './http.js';
 import type { Pages } from './site.js';
 
 /**
- * Answers the probes of a new pod that waits for its cluster to get peer TLS (src/store/server/reconcile/DESIGN.md). Only a probe that asks
- * for `/readyz?allow=tls-wait` finds such a pod ready.
+ * Answers the probes of an empty member that waits for its backup, or for its cluster to get peer TLS (src/store/server/reconcile/DESIGN.md).
+ * Only a probe that asks for `/readyz?allow=tls-wait` finds a member ready, and only while it waits for TLS.
  * @param site the member's pages, or null while it has no ID
  */
 export function waitingPodPagesOf(wait: { readonly isWaiting: boolean }, site: Pages | null): Pages {

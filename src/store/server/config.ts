@@ -85,6 +85,8 @@ export interface MemberConfig {
   readonly backupS3Sse?: string;
   /** The key for `aws:kms`; default '': the account's key for S3 */
   readonly backupS3SseKmsKeyId?: string;
+  /** Histories in the backup, separated by commas, beside which empty members may start an empty cluster; default '': none */
+  readonly backupIgnoreHistory?: string;
   /** URL of a backup from which the cluster starts if all its members are empty (start/from-backup.ts); default '': it starts empty */
   readonly restoreFrom?: string;
   /** Time of the state to restore, with its zone; default '': the newest state */
@@ -276,6 +278,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     backupEncryptTo: '',
     backupS3Sse: '',
     backupS3SseKmsKeyId: '',
+    backupIgnoreHistory: '',
     restoreFrom: '',
     restoreTime: '',
     restoreHistory: '',
@@ -325,6 +328,8 @@ function validateBackup(config: MemberConfig): void {
   }
   const { backupUrl, backupEncryptTo, backupS3Sse: sse, backupS3SseKmsKeyId } = config;
   if (backupEncryptTo && backupUrl === '') throw new ConfigError('--backup-encrypt-to needs --backup-url');
+  if (config.backupIgnoreHistory && backupUrl === '')
+    throw new ConfigError('--backup-ignore-history needs --backup-url');
   if (sse && !backupUrl.startsWith('s3:')) throw new ConfigError('--backup-s3-sse needs an s3:// URL as --backup-url');
   if (sse && !['AES256', 'aws:kms', 'aws:kms:dsse'].includes(sse)) {
     throw new ConfigError(`--backup-s3-sse must be AES256, aws:kms or aws:kms:dsse (set to ${sse})`);
@@ -357,6 +362,11 @@ export function restoreTargetOf({ restoreTime }: MemberConfig): { readonly time:
 /** Returns the keys of --backup-encrypt-to. An empty key stays in the list, so that it is refused later. */
 export function recipientsOf({ backupEncryptTo }: MemberConfig): string[] {
   return backupEncryptTo ? backupEncryptTo.split(',').map((key) => key.trim()) : [];
+}
+
+/** Returns the histories that --backup-ignore-history names. */
+export function ignoredHistoriesOf({ backupIgnoreHistory = '' }: MemberConfig): string[] {
+  return backupIgnoreHistory.match(/[^\s,]+/g) ?? [];
 }
 
 /** Effective quota in bytes; Infinity if there is none. */

@@ -84,7 +84,7 @@ export interface MemberMetrics {
   readonly peers: readonly PeerMetrics[];
   /** Empty unless this member leads. */
   readonly degraded: readonly Degraded[];
-  /** Whether the cluster runs without the data that is at --restore-from or --backup-url. */
+  /** Whether the cluster runs without the data that is at --restore-from. */
   readonly isRestoreMissed?: boolean;
   /** Null without --backup-url. */
   readonly backup: BackupMetrics | null;

@@ -42,6 +42,7 @@ test.each<[string, object, string?]>([
   ['--backup-encrypt-to=age1a,age1b', { backupEncryptTo: 'age1a,age1b' }, BACKUP],
   ['--backup-s3-sse=AES256', { backupS3Sse: 'AES256' }, BACKUP],
   ['--backup-s3-sse-kms-key-id=key', { backupS3SseKmsKeyId: 'key' }, `${BACKUP} --backup-s3-sse=aws:kms`],
+  ['--backup-ignore-history=a,b', { backupIgnoreHistory: 'a,b' }, BACKUP],
   ['--restore-from=file:///backup', { restoreFrom: 'file:///backup' }, '--auto-rejoin'],
   ['--restore-time=2026-12-26T17:00:00Z', { restoreTime: '2026-12-26T17:00:00Z' }, RESTORE],
   ['--restore-history=name', { restoreHistory: 'name' }, RESTORE],

@@ -213,6 +213,12 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     }
   });
 
+  test('names the histories beside which empty pods may start, and none by default', async () => {
+    const url = 's3://bucket';
+    expect((await render({ backup: { url } })).env).not.toHaveProperty('ETCD_BACKUP_IGNORE_HISTORY');
+    expect((await render({ backup: { url, ignoreHistory: 'a,b' } })).env.ETCD_BACKUP_IGNORE_HISTORY).toBe('a,b');
+  });
+
   test('passes on a password and a URL as text', async () => {
     const text = `a: "b' #{{ fail }} $(HOME) \\n`;
     const { find, env } = await render({ auth: { rbac: { rootPassword: text } }, backup: { url: `s3://b/${text}` } });

@@ -55,6 +55,7 @@ ETCD_CLIENT_CERT_AUTH: {{ $.Values.auth.client.enableAuthentication }}
 ETCD_BACKUP_URL: {{ include "keel.literal" .url }}
 ETCD_BACKUP_RETENTION: {{ include "keel.literal" .retention }}
 ETCD_BACKUP_ENCRYPT_TO: {{ include "keel.literal" .encryptTo }}
+ETCD_BACKUP_IGNORE_HISTORY: {{ include "keel.literal" .ignoreHistory }}
 {{- end }}
 AWS_ENDPOINT_URL: {{ include "keel.literal" .s3.endpoint }}
 AWS_REGION: {{ include "keel.literal" .s3.region }}

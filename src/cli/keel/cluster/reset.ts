@@ -2,15 +2,20 @@ import { existsSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RealDisk } from '../../../base/env/disk/real-disk.js';
+import { makeFolderDurably, writeDurably } from '../../../base/util/files/durable-file.js';
 import type { ClusterConfig } from '../../../cluster/index.js';
 import {
   findCluster,
   logFilePath,
   mustNotServeDeletedData,
+  resetHistoriesPath,
   runFilePath,
   tokenFilePath,
 } from '../../../cluster/index.js';
-import { lockFile, ownPaths } from '../../../store/embed/offline.js';
+import { listWrittenHistories, lockFile, ownPaths } from '../../../store/embed/offline.js';
+import { withEnv } from '../../../tools/offline/env.js';
+import { finish } from '../../../tools/offline/open-backup.js';
+import type { Io } from '../../../tools/terminal/io.js';
 import { processIo } from '../../../tools/terminal/io.js';
 import { readLine } from '../../../tools/terminal/password.js';
 import type { CommandLine } from './command-line.js';
@@ -64,6 +69,30 @@ export async function reset({ file, flags }: CommandLine): Promise<void> {
       ? ''
       : `; ${dataDir} still has ${kept.slice(0, 10).join(', ')}${kept.length > 10 ? ' and more' : ''}`;
   io.out(`deleted the cluster's data${rest}\n`);
+  await noteHistories(config, io);
+}
+
+/** Lets the next `up` start an empty cluster beside the backups of the deleted one. */
+async function noteHistories({ dataDir, members }: ClusterConfig, io: Io): Promise<void> {
+  const histories: string[] = [];
+  for (const url of new Set(members.flatMap(({ flags }) => flags['backup-url'] || []))) {
+    try {
+      histories.push(...(await writtenHistoriesAt(url)));
+    } catch (err) {
+      io.err(`Warning: cannot list the backup at ${url} (${(err as Error).message}), so the next start may wait\n`);
+    }
+  }
+  if (histories.length === 0) return;
+  makeFolderDurably(dataDir);
+  writeDurably(resetHistoriesPath(dataDir), `${histories.join()}\n`);
+  io.out('the backup keeps the old keys, and the next start ignores them\n');
+}
+
+function writtenHistoriesAt(url: string): Promise<string[]> {
+  return withEnv((env) => {
+    const store = env.openObjects(url);
+    return finish(listWrittenHistories(store)).finally(() => store.close());
+  });
 }
 
 async function mustBeStopped(config: ClusterConfig): Promise<void> {
@@ -85,6 +114,7 @@ function pathsOf({ dataDir, members }: ClusterConfig): string[] {
     ...(storeKeys.every(existsSync) ? storeKeys : []),
     ...(hasOwnKube ? [...keyFiles(join(kube, 'pki'), KUBE_KEYS), join(kube, 'admin.kubeconfig')] : []),
     tokenFilePath(dataDir),
+    resetHistoriesPath(dataDir),
     logFilePath(dataDir),
     runFilePath(dataDir),
   ];

@@ -138,6 +138,13 @@ export const OWN = group('Keel', [
   ],
   ['backup-s3-sse-kms-key-id', 'string', { config: 'backupS3SseKmsKeyId' }, 'The KMS key for --backup-s3-sse aws:kms.'],
   [
+    'backup-ignore-history',
+    'string',
+    { config: 'backupIgnoreHistory' },
+    'Let empty members bootstrap an empty cluster although these histories in the backup have keys. Separate the names by commas. A waiting member logs the value.',
+    { repeats: true },
+  ],
+  [
     'restore-from',
     'string',
     { config: 'restoreFrom' },

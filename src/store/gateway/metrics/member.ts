@@ -52,10 +52,8 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
     'Size of the caches as a fraction of their usual size. Below 1 the member is near its budget, and accepts fewer writes at once.',
     () => current().memory.scale,
   );
-  metrics.gauge(
-    'keel_restore_missed',
-    '1 for a day after this member has bootstrapped an empty cluster although its backup has data, and while --restore-from names data that was not restored; else 0.',
-    () => (current().isRestoreMissed ? 1 : 0),
+  metrics.gauge('keel_restore_missed', '1 while --restore-from names data that was not restored; else 0.', () =>
+    current().isRestoreMissed ? 1 : 0,
   );
   metrics.gauge(
     'keel_vote_withheld',

@@ -6,3 +6,4 @@ export { Catalog, type Range, rangeText, readCatalogs } from './read/catalog.js'
 export { rebuild, type Target } from './read/export.js';
 export { Replica } from './read/replica.js';
 export { verifyHistory, verifyNewest } from './read/verify.js';
+export { listWrittenHistories } from './read/written.js';

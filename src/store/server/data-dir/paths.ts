@@ -61,6 +61,7 @@ export const NOTES = [
   'wal.replacing',
   'volume.id',
   'founders',
+  // Only releases up to 0.12.0 write this note.
   'founded',
   'root.hash',
   'restored',

@@ -279,7 +279,7 @@ function makeControl(
 
   // Backup
   const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
-  const missedRestore = new MissedRestore({ ...base, backup });
+  const missedRestore = new MissedRestore(base);
   return {
     peers,
     changes,

@@ -16,6 +16,7 @@
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/release/versions.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import { storeFolder } from '../data-dir/paths.js';
+import { awaitBackup } from './decide-backup.js';
 import { decideRejoin } from './decide-rejoin.js';
 import type { Decision, DiscoveryState, Facts, Flags, RespondingPeer } from './facts.js';
 import { expectsSurvivor, foundingOf, hasRun, joinAs, mayFound } from './identity.js';
@@ -35,11 +36,12 @@ export function decideEmpty({ files, store, list, discovery, hasDownload }: Fact
     const reason = refuse.noSurvivor(flags);
     return flags.autoRejoin || discovery.peers.some(({ isPending }) => isPending) ? { kind: 'ask', reason } : reason;
   }
-  if (mayFound(flags) && !flags.autoRejoin) return decideFounding(discovery, answered, flags);
+  if (mayFound(flags) && !flags.autoRejoin)
+    return awaitBackup(decideFounding(discovery, answered, flags), discovery, flags);
   const why = answered.map(({ response }) => incompatible(response.clusterVersion)).find((text) => text !== null);
   if (why) return refuse.incompatibleCluster(why);
   return flags.autoRejoin
-    ? decideRejoin({ discovery, answered, flags, hasDownload })
+    ? awaitBackup(decideRejoin({ discovery, answered, flags, hasDownload }), discovery, flags)
     : decideJoin(discovery, answered, flags);
 }
 

@@ -6,6 +6,7 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import type { MembersResponse } from '../../peer/index.js';
 import { rejoinIdsOf } from '../ids.js';
 import { urlsKey } from '../requests/peer-urls.js';
+import { backupObstacle } from './decide-backup.js';
 import type { Action, DiscoveryState, Flags, Peer, ReportedMember, RespondingPeer } from './facts.js';
 import { foundingOf, hasRun, joinAs, offeredVolume, restoreDigest, restoredClusterId } from './identity.js';
 import { listFlag } from './listed.js';
@@ -171,8 +172,10 @@ function isUnused(
 
 function reasonToWait(discovery: DiscoveryState, answered: readonly RespondingPeer[], flags: Flags): string {
   if (flags.restoreFrom) return reasonNotRestored(discovery, flags);
+  const obstacle = discovery.clusters.length === 0 ? backupObstacle(discovery.backup, flags) : null;
+  if (obstacle !== null) return obstacle;
   if (offeredVolume(discovery) !== null)
-    return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data`;
+    return `a new cluster starts when all members of ${listFlag(flags)} answer, and none has data or waits for its backup`;
   if (discovery.peers.length === 0)
     return `${listFlag(flags)} names no other member; list the members of its cluster there`;
   if (answered.some(({ response }) => response.rejoin === undefined)) {
@@ -196,7 +199,7 @@ function reasonNotRestored(discovery: DiscoveryState, flags: Flags): string {
   }
   const { ids } = foundingOf(flags);
   const founder = flags.initialCluster[ids.findIndex((id) => ids.every((other) => other >= id))];
-  return `member ${founder?.name} restores the backup when all members respond and none has data; its log has the progress or the error`;
+  return `member ${founder?.name} restores the backup when all members respond, have the same --restore-* flags, and are empty; its log has the progress or the error`;
 }
 
 const FOUNDED_EMPTY =

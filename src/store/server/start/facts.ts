@@ -67,7 +67,16 @@ export interface DiscoveryState {
   readonly givenUp: readonly string[];
   /** The member IDs that a leader may give this process at a rejoin. They derive from its nonce, so no other process gets them. */
   readonly newIds: readonly string[];
+  readonly backup: BackupFacts;
 }
+
+/** What the last listing of --backup-url has shown. */
+export type BackupFacts =
+  /** `clear`: keys were written only in histories that --backup-ignore-history names, or this member never founds an empty cluster. */
+  | { readonly state: 'clear' | 'pending' }
+  | { readonly state: 'failed'; readonly error: string }
+  /** `histories` are all histories in which a key was written. */
+  | { readonly state: 'written'; readonly histories: readonly string[] };
 
 export type ReportedMember = MembersResponse['members'][number];
 

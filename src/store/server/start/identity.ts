@@ -54,9 +54,12 @@ export function hasMember({ clusterId, members }: MembersResponse, member: Metad
   return clusterId === hex(member.clusterId) && members.some(({ id }) => id === hex(member.nodeId));
 }
 
-/** Returns the volume ID that this member offers for founding a cluster; null while it first listens, or once it has seen a cluster. */
-export function offeredVolume({ volume, hasListened, clusters }: DiscoveryState): string | null {
-  return hasListened && clusters.length === 0 ? volume : null;
+/**
+ * Returns the volume ID that this member offers for founding a cluster. It is null while the member first listens, while its backup may
+ * have keys, and once it has seen a cluster.
+ */
+export function offeredVolume({ volume, hasListened, clusters, backup }: DiscoveryState): string | null {
+  return hasListened && clusters.length === 0 && backup.state === 'clear' ? volume : null;
 }
 
 export function joinAs(own: ReportedMember, { clusterId }: MembersResponse): Action & { kind: 'join' } {

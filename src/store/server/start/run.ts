@@ -65,15 +65,16 @@ const NOT_RESTORED =
  * Opens or creates a data directory, and makes the member, whose `start` must then be called. After an error nothing is left open.
  * @param peerAddresses where an empty member with --auto-rejoin listens until it has an ID, as host:port
  * @param options.reopens whether this process has had the directory open before. Such a start never founds, joins or restores a cluster
+ * @param options.onBackupWait is called repeatedly while the member is empty, and its backup forbids an empty cluster
  */
 export function openMember(
   env: Env,
   config: MemberConfig,
   cb: (err: Error | null, member: Member | null) => void,
   peerAddresses: readonly string[] = [],
-  { reopens = false } = {},
+  { reopens = false, onBackupWait = (): void => {} } = {},
 ): void {
-  const start = new Start(env, config, peerAddresses);
+  const start = new Start(env, config, peerAddresses, onBackupWait);
   const task = start.run(reopens ? decideReopening : decide);
   env.timers.defer(() => runTask(task, (err, member) => cb(err && withWayOut(err, config), member)));
 }
@@ -84,6 +85,7 @@ class Start {
   #config: MemberConfig;
   readonly #log: Logger;
   readonly #peerAddresses: readonly string[];
+  readonly #onBackupWait: () => void;
   readonly #storage: Storage;
   readonly #membersFile: MembersFile | null;
   readonly #repaired: DamagedPart[] = [];
@@ -100,11 +102,12 @@ class Start {
   /** Damage that the last action has met. */
   #damage: Damage | null = null;
 
-  constructor(env: Env, config: MemberConfig, peerAddresses: readonly string[]) {
+  constructor(env: Env, config: MemberConfig, peerAddresses: readonly string[], onBackupWait: () => void) {
     this.#env = env;
     this.#config = config;
     this.#log = env.log.with({ caller: 'store/server/start/run.ts' });
     this.#peerAddresses = peerAddresses;
+    this.#onBackupWait = onBackupWait;
     this.#storage = new Storage(env, config);
     this.#membersFile = config.membersFile ? new MembersFile(env, config.membersFile) : null;
   }
@@ -254,7 +257,6 @@ class Start {
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
         setNote(env.disk, config.dataDir, 'root.hash', rootHash);
-        if (config.backupUrl) setNote(env.disk, config.dataDir, 'founded', String(env.clock.wall()));
         return yield* storage.append(hardState, entries);
       }
       case 'force':
@@ -325,6 +327,7 @@ class Start {
     // Wrong flags are reported before any wait.
     if (isNew)
       findOwn(yield* wait<MemberConfig>((done) => asListed(env.net, config, (listed, err) => done(err, listed), env)));
+    survey.watchBackup(this.#onBackupWait);
     // Use a short timeout for a new cluster: its members start together, and may not be able to answer yet.
     if (!config.autoRejoin)
       return survey.askOnce(initialCluster, isNew ? Math.max(500, electionMs / 2) : joinTimeoutMs(config), !isNew);

@@ -20,6 +20,7 @@ import { READ_MS } from '../reconcile/members-file.js';
 import { ID_USED } from '../reconcile/reconciler.js';
 import { trustsPlaintext } from '../reconcile/tls-change.js';
 import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
+import { BackupSurvey } from './backup-survey.js';
 import type { DiscoveryState, Flags, Peer } from './facts.js';
 import { foundingOf, hasRun, listedUrls, offeredVolume, restoreDigest } from './identity.js';
 import { listFlag } from './listed.js';
@@ -48,12 +49,14 @@ export function answeredWithoutTls(flags: Flags, peers: readonly Peer[]): string
   return peers.flatMap(({ urls, response }) => (response?.members.length && !hasTls(urls) ? urls : []));
 }
 
-/** Collects what the other members say during a start. It decides nothing. */
+/** Collects what the other members say during a start, and what the backup shows. It decides nothing. */
 export class Survey implements WaitingHandlers {
   readonly #env: Env;
   readonly #flags: Flags;
   readonly #port: WaitingPort;
   readonly #source: SourceViewer;
+  readonly #backup: BackupSurvey;
+  #onBackupWait = (): void => {};
   /** This member's peer URLs in the form of `urlsKey`, both as --initial-cluster spells them and as they are advertised. */
   #own: readonly string[];
   readonly #peers = new Map<string, Peer>();
@@ -84,6 +87,7 @@ export class Survey implements WaitingHandlers {
     this.#flags = flags;
     this.#port = new WaitingPort(env, this);
     this.#source = new SourceViewer(env, flags.restoreFrom ?? '');
+    this.#backup = new BackupSurvey(env, flags);
     this.#own = [urlsKey(listedUrls(flags)), urlsKey(flags.advertisePeerUrls)];
     this.#nonce = env.rng.u32();
   }
@@ -125,6 +129,26 @@ export class Survey implements WaitingHandlers {
     if (this.#flags.membersFile) this.#keepWaking();
   }
 
+  /** Lists the backup if this member may found an empty cluster. @param onWait is called with each log line while the backup forbids that */
+  watchBackup(onWait: () => void): void {
+    if (this.#backup.facts.state === 'clear') return;
+    this.#onBackupWait = onWait;
+    this.#backup.keepListing(() => this.#announce());
+    if (this.#flags.autoRejoin) return;
+    // Without --auto-rejoin the peers are asked only once. But while this member waits, they may show that its cluster runs.
+    this.#after(READ_MS, () => {
+      for (const { urls } of this.#peers.values()) this.#askAgain(urls);
+    });
+    this.#after(2 * LISTEN_MS, () => this.#report());
+  }
+
+  #askAgain(urls: readonly string[]): void {
+    this.#ask(urls, joinTimeoutMs(this.#flags), (peer) => {
+      this.#after(READ_MS, () => this.#askAgain(urls));
+      this.#note(peer);
+    });
+  }
+
   /** Looks for a cluster that has no TLS yet, until some peer has shown its record. That record then names the URLs to ask. */
   #lookWithoutTls(urls: readonly string[]): void {
     if (this.discovery().peers.some(({ response }) => response?.members.length)) return;
@@ -148,6 +172,7 @@ export class Survey implements WaitingHandlers {
       clusters: [...this.#clusters],
       givenUp: [...this.#givenUp],
       newIds: this.#own.flatMap((key) => rejoinIdsOf(key.split(','), this.#nonce)),
+      backup: this.#backup.facts,
     };
   }
 
@@ -175,6 +200,7 @@ export class Survey implements WaitingHandlers {
     for (const timer of this.#timers) this.#env.timers.clear(timer);
     this.#port.close();
     this.#source.close();
+    this.#backup.close();
     this.#env.net.acceptPlaintext?.(false);
   }
 
@@ -323,7 +349,8 @@ export class Survey implements WaitingHandlers {
 
   #report(): void {
     this.#after(REPORT_MS, () => this.#report());
-    const { peers, clusters } = this.discovery();
+    const { peers, clusters, backup } = this.discovery();
+    if (backup.state !== 'clear') this.#onBackupWait();
     this.#reportStrangers(peers.flatMap(({ urls }) => urls));
     this.#env.log.warn('the data directory is empty, and this member waits', {
       caller: 'store/server/start/survey.ts',

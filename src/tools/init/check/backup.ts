@@ -34,7 +34,7 @@ function troubleOf({ members, isBackupLate }: Observations): Finding[] {
   if (members.flatMap((member) => samplesOf(member, 'keel_restore_missed')).some(({ value }) => value > 0)) {
     findings.push(
       failed(
-        'The cluster was founded empty beside a backup with data. See KeelRestoreMissed in docs/store/monitoring.md.',
+        'The cluster runs without the data that it should have restored. See KeelRestoreMissed in docs/store/monitoring.md.',
       ),
     );
   }

@@ -197,7 +197,7 @@ describe('keel init --check', OPTIONS, () => {
     expect([new Set(findings.map(({ status }) => status)), earliestExpiry]).toEqual([new Set(['unknown']), null]);
   });
 
-  test('objects to a change that is half done, and to a cluster that has lost its data', async () => {
+  test('objects to a change that is half done, and to a member that has lost its data', async () => {
     members = [1];
     await change([machine(1), '--backup-url', backupUrl()]);
     await asRoot('mv operator/root.password ..', 'echo another >operator/root.password');
@@ -212,8 +212,9 @@ describe('keel init --check', OPTIONS, () => {
     await expectWell();
 
     await machines.wipe(host(1));
-    await asRoot(...(await commandsOf([])));
-    await until(async () => /founded empty/.test(problemsIn(await check(path()))));
+    await asRoot(...(await commandsOf([])).filter((command) => command.includes('install.sh')));
+    await until(() => readFileSync(machines.pathOn(host(1), 'log'), 'utf8').includes('the backup has the keys'));
+    expect(problemsIn(await check(path()))).toMatch(/^unknown backup: No member serves/m);
   });
 
   const { seed = Date.now() % 1_000_000 } = parameters({});

@@ -173,6 +173,9 @@ function faultOfIdentity(action: Action & { kind: 'found' | 'join' }): string | 
   if (discovery.givenUp.includes(id)) return 'the ID was given up';
   if (action.kind === 'join') return !discovery.peers.some(({ own }) => own?.id === id) && 'no peer lists the ID';
   if (files.traces.length > 0 || store?.owner) return 'the directory has had data';
+  const hasServed = answers.some((response) => response?.members.some(({ clientUrls }) => clientUrls.length > 0));
+  const wasOffered = answers.some((response) => response?.rejoin?.founders?.includes(action.founders[0] ?? ''));
+  if (!hasServed && !wasOffered && discovery.backup.state !== 'clear') return 'the backup may have keys';
   if (!flags.autoRejoin) return discovery.peers.some(({ isPending }) => isPending) && 'a peer may still answer';
   if (answers.some((response) => (response?.rejoin?.term ?? 0) > action.term))
     return "it could vote again in a peer's term";
@@ -264,7 +267,14 @@ function peerWith(name: string, response: Partial<MembersResponse> | null, isPen
   return { urls: urlOf(name), isPending, response: whole, own, error: '' };
 }
 
-const NOTHING_HEARD = { volume: null, hasListened: false, clusters: [], givenUp: [], newIds: [] };
+const NOTHING_HEARD = {
+  volume: null,
+  hasListened: false,
+  clusters: [],
+  givenUp: [],
+  newIds: [],
+  backup: { state: 'clear' },
+} as const;
 
 function directories(files: () => Files): () => Facts {
   return anyOf<Facts>({
@@ -368,6 +378,12 @@ test(
         ];
       },
       newIds: () => [['fee']],
+      backup: () => [
+        { state: 'clear' },
+        { state: 'pending' },
+        { state: 'failed', error: 'denied' },
+        { state: 'written', histories: ['h'] },
+      ],
     });
     const counts = explore(
       () => ({

@@ -69,7 +69,16 @@ export function decideOn(files: Files, facts: Partial<Facts> = {}, flags: Partia
 }
 
 export function heardFrom(peers: readonly Peer[], more: Partial<DiscoveryState> = {}): DiscoveryState {
-  return { peers, volume: null, hasListened: false, clusters: [], givenUp: [], newIds: [], ...more };
+  return {
+    peers,
+    volume: null,
+    hasListened: false,
+    clusters: [],
+    givenUp: [],
+    newIds: [],
+    backup: { state: 'clear' },
+    ...more,
+  };
 }
 
 /** @param asker the member that has asked */

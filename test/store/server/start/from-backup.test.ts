@@ -47,14 +47,11 @@ describe('a missed restore', () => {
     return harness;
   };
 
-  test.each(['one', 'three'] as const)(
-    'is reported by a new cluster of %s, after a restart, and with a late --restore-from',
-    (size) => {
-      const harness = afterLoss(size, 'age1x');
-      const steps = [{ backupUrl: URL }, { backupUrl: URL }, { restoreFrom: URL }, {}];
-      expect(steps.map((flags) => reportsMissedRestore(restart(harness, flags)))).toEqual([true, true, true, false]);
-    },
-  );
+  test.each(['one', 'three'] as const)('is reported by a new cluster of %s with a late --restore-from', (size) => {
+    const harness = afterLoss(size, 'age1x');
+    const steps = [{}, { restoreFrom: URL }, {}];
+    expect(steps.map((flags) => reportsMissedRestore(restart(harness, flags)))).toEqual([false, true, false]);
+  });
 
   test("is not reported for the cluster's own history, nor for a history without keys", () => {
     const harness = restart(harnessOf('one', {}), { backupUrl: URL });
