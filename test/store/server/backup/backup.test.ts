@@ -92,8 +92,11 @@ describe('a single member', () => {
 
   test('stops within a second while its snapshot hangs', () => {
     const world = new World({ size: 1 });
+    world.cluster.startAll();
+    world.until(() => world.cluster.members().length > 0);
     world.trouble('hangs');
     world.start().put('a');
+    expect(world.names('.snap')).toEqual([]);
     let isStopped = false;
     world.leader.enter((member) => member.stop(() => (isStopped = true)));
     world.until(() => isStopped, 1200);
@@ -161,7 +164,15 @@ describe('a cluster with the same id gets a history of its own, and leaves the o
     });
   }
 
-  const wipe = (node: SimNode): void => node.disk.removeTree(node.config.dataDir);
+  /** An empty member founds no cluster beside this backup, so the new cluster gets the URL at its second start. */
+  const wipe = (node: SimNode, world: World): void => {
+    const { backupUrl, dataDir } = node.config;
+    node.disk.removeTree(dataDir);
+    node.configure({ backupUrl: '' });
+    world.start();
+    node.crash('process');
+    node.configure({ backupUrl });
+  };
   const changes: Record<string, (node: SimNode, world: World) => void> = {
     'after it was wiped': wipe,
     'after --force-new-cluster': (node) => node.configure({ forceNewCluster: true }),
@@ -170,9 +181,7 @@ describe('a cluster with the same id gets a history of its own, and leaves the o
       const [[path, bytes]] = copyOf(node, '/m1/member').filter(([name]) => name.endsWith('backup.history')) as [
         [string, Buffer],
       ];
-      wipe(node);
-      world.start();
-      node.crash('process');
+      wipe(node, world);
       node.disk.open(path, { create: true }).writeSync(0, bytes);
     },
   };
