@@ -71,7 +71,8 @@ function readJumps(space: Keyspace): void {
     space.skips.add(state.main, space.row(state.main, state.sub));
 }
 
-function loadIndex(backend: Backend, options: LoadOptions, cb: LoadCallback): void {
+/** Loads all but the jumps, for which it would have to read single rows. */
+export function loadIndex(backend: Backend, options: LoadOptions, cb: LoadCallback): void {
   const space = options.preload?.space ?? new Keyspace(backend, options.valueCacheBytes);
   const attachments = new Map<string, bigint>();
   const loading: Loading = { space, attachments, sliceRows: options.sliceRows };

@@ -1,6 +1,6 @@
 import type { Backend, BackendError } from '../storage/backend/index.js';
 import { HashKvJob, hashRevision } from './hash-kv.js';
-import { loadKeyspace } from './load.js';
+import { loadIndex } from './load.js';
 import type { HashKvResult, ReadRefusal } from './types.js';
 
 /** Backend methods needed to read the rows of a store at rest. */
@@ -20,7 +20,7 @@ export function hashRows(
   // Loading and hashing call only `getMany` and `scan`.
   const backend = rows as Backend;
   const options = { valueCacheBytes: 0, sliceRows: SLICE_ROWS, checkpoint: null };
-  loadKeyspace(backend, options, (err, loaded) => {
+  loadIndex(backend, options, (err, loaded) => {
     if (err !== null || loaded === null) return cb(err, null);
     const at = hashRevision(loaded.space, revision);
     if (typeof at === 'string') return cb(null, at);

@@ -135,6 +135,8 @@ describe('keelutl snapshot restore', () => {
     expect((await restore('s.db', 'd')).err).toContain('skipped revisions');
     const after = JSON.parse((await runKeelutl(['hashkv', at('d'), '-w', 'json'])).out);
     expect(after).toMatchObject({ hashRevision: 1_000_000_006, compactRevision: before.compactRevision });
+    await runKeelutl(['snapshot', 'save', at('later.db'), '--data-dir', at('d')]);
+    expect(JSON.parse((await runKeelutl(['hashkv', at('later.db'), '-w', 'json'])).out)).toEqual(after);
   });
 
   it('bumps the revision and marks it compacted', async () => {
