@@ -57,8 +57,8 @@ export interface Files {
   readonly forcedAs: string | null;
   /** A start has begun to force a new cluster, and has not finished. */
   readonly isForcing: boolean;
-  /** The log's folder is the one in which the member last ran, and no copy of it. */
-  readonly isOwnLog: boolean;
+  /** Whether the log's folder is the one in which the member last ran; null if no start has noted that folder. */
+  readonly logOrigin: 'own' | 'copy' | null;
 }
 
 /** @throws BackendError ERR_FORMAT for a directory of a later format, about which nothing can be known */
@@ -98,7 +98,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
     restoredAs: readNote(disk, dataDir, 'restored'),
     forcedAs: readNote(disk, dataDir, 'forced'),
     isForcing: readNote(disk, dataDir, 'forcing') !== null,
-    isOwnLog: logIdentity !== null && logIdentity === identifyLog(disk, folders),
+    logOrigin: logIdentity === null ? null : logIdentity === identifyLog(disk, folders) ? 'own' : 'copy',
   };
 }
 

@@ -120,7 +120,7 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   const looksLikeCopy = files.noted === null && damage.endOfCopy !== null;
   if (looksLikeCopy && forces) return { kind: 'accept-copy', forces };
   if (looksLikeCopy && isAlone)
-    return files.isOwnLog ? stop(refuse.lostSyncedWrites(files, flags)) : { kind: 'accept-copy', forces };
+    return files.logOrigin === 'own' ? stop(refuse.lostSyncedWrites(files, flags)) : { kind: 'accept-copy', forces };
   const isLogGone = files.noted === null && damage.part === 'log' && !files.hasLog && files.promise !== null;
   if (isLogGone && hasPeers) return { kind: 'replace-log' };
   if (repaired.includes(damage.part)) return stop(refuse.DAMAGED_AGAIN);
@@ -166,6 +166,8 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
   }
   // Finish an interrupted recovery even without the flag. A member that still has peers was not changed by it.
   if (files.isForcing && log.isAlone) return { kind: 'force' };
+  // A copy may be older than the start that its note describes. With peers, a flag that was left on could split the cluster.
+  if (flags.forceNewCluster && log.isAlone && files.logOrigin === 'copy') return { kind: 'force' };
   if (!wantsForce(files, flags)) {
     const mistaken = log.isAlone || log.name === flags.name ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;
@@ -176,7 +178,7 @@ function decideOpened(facts: Facts, store: StoreFacts, log: LogFacts, flags: Fla
     if (repair !== null) return repair;
     const note = notePath(flags.dataDir, 'forced');
     const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;
-    return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };
+    return flags.forceNewCluster ? { kind: 'serve', ignoresForce } : { kind: 'serve' };
   }
   if (log.isAlone) return { kind: 'force' };
   // Ask the peers first, unless the peer URLs have changed. A copy on another machine is not the member that the cluster relies on.

@@ -99,6 +99,8 @@ class Start {
   #download: string | null = null;
   /** Whether this start has joined a cluster that --restore-from has just made with this volume. */
   #hasJoinedRestore = false;
+  /** Whether --force-new-cluster has acted in this start, or has been reported as needless. */
+  #hasUsedForce = false;
   /** Damage that the last action has met. */
   #damage: Damage | null = null;
 
@@ -252,7 +254,8 @@ class Start {
         const { nodeId, clusterId } = foundingOf(config, action.founders);
         const rootHash = yield* initialRootHash(env, config, { nodeId, clusterId }, facts.discovery);
         this.#warnOfStrangers({ nodeId, clusterId }, facts.discovery);
-        if (config.forceNewCluster && config.initialCluster.length === 1) this.#log.warn(FORCED_EMPTY);
+        this.#hasUsedForce = config.forceNewCluster && config.initialCluster.length === 1;
+        if (this.#hasUsedForce) this.#log.warn(FORCED_EMPTY);
         // After a crash before the first entries, the log exists already.
         if (facts.log === null)
           yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
@@ -310,6 +313,8 @@ class Start {
     yield* skipRevisions(env, dataDir, storage);
     stampAnew(env, dataDir, metadata.nodeId);
     noteSource(env, dataDir, `forced from the data of member ${name}`);
+    this.#hasUsedForce = true;
+    setNote(env.disk, dataDir, 'wal.identity', identifyLog(env.disk, this.#config));
     setNote(env.disk, dataDir, 'forced', name);
     setNote(env.disk, dataDir, 'forcing', null);
   }
@@ -393,7 +398,8 @@ class Start {
     setNote(disk, config.dataDir, 'restored', null);
     discardDownload(disk, config.dataDir);
     setNote(disk, config.dataDir, 'removed', null);
-    if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
+    if (ignoresForce !== undefined && !this.#hasUsedForce)
+      this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
     const isRestored = this.#hasJoinedRestore || files.restoredAs === hex(log.metadata.clusterId);
     if (config.restoreFrom && !isRestored) this.#log.warn(NOT_RESTORED, { url: config.restoreFrom });
     const own = store?.members.find(({ id }) => id === log.metadata.nodeId);

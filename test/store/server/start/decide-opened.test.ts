@@ -144,13 +144,13 @@ describe('--force-new-cluster', () => {
     });
   });
 
-  test('is ignored at the second start in a row, with a warning only if the member has peers', () => {
-    const files = { forcedAs: 'a' };
+  test('is ignored with a warning at the second start in a row, unless the directory is a copy of the only member', () => {
+    const files = { forcedAs: 'a', logOrigin: 'copy' } as const;
     expect(opened({ flags, files })).toEqual({
       kind: 'serve',
       ignoresForce: expect.stringMatching(/^the last start had it too; .* delete \/d\/member\/forced /),
     });
-    expect(opened({ flags, files, log: { isAlone: true } })).toEqual(SERVE);
+    expect(opened({ flags, files, log: { isAlone: true } })).toEqual({ kind: 'force' });
   });
 
   test('is refused on a member with peers that has never served', () => {

@@ -102,7 +102,7 @@ describe('a log that is gone', () => {
 
 describe('a log that ends before its mark', () => {
   const copy = { endOfCopy: 12 };
-  const OWN_LOG = { isOwnLog: true };
+  const OWN_LOG = { logOrigin: 'own' } as const;
 
   test.each<[string, Case, RegExp]>([
     ['a single voter', { hasPeers: false }, /^accept-copy$/],

@@ -114,9 +114,9 @@ function faultOf(action: Action): string | false {
   if (facts.damage !== null || facts.store === null || !files.hasLog) return 'the data is damaged or missing';
   if (action.kind === 'open-log') return false;
   if (facts.log === null || facts.store.version === '9.0.0') return 'the log is not open, or the cluster is too new';
-  const isHalfForced = files.isForcing && facts.log.isAlone;
-  if (action.kind === 'serve') return isHalfForced && 'it would give revisions out again';
-  if (action.kind === 'force' && isHalfForced) return false;
+  const mustJump = facts.log.isAlone && (files.isForcing || (flags.forceNewCluster && files.logOrigin === 'copy'));
+  if (action.kind === 'serve') return mustJump && 'it would give revisions out again';
+  if (action.kind === 'force' && mustJump) return false;
   // No peer here reports itself as a voter, so only a complete log allows a rebuild.
   if (action.kind === 'rebuild')
     return (flags.onDiskDamage === 'stop' || !facts.log.canRebuild) && 'the store must stay';
@@ -138,7 +138,7 @@ function faultOfRepair(action: Action): string | false {
   const followed = files.promise !== null && files.promise.vote !== OWN.nodeId;
   if (action.kind === 'accept-copy') {
     if (damage.endOfCopy === null || files.noted !== null) return 'it is no copy';
-    if (files.isOwnLog && !(action.forces && flags.forceNewCluster)) return 'nobody has accepted the loss';
+    if (files.logOrigin === 'own' && !(action.forces && flags.forceNewCluster)) return 'nobody has accepted the loss';
     return (
       !flags.forceNewCluster &&
       (followed || store?.hasPeers || damage.logHasPeers) === true &&
@@ -203,7 +203,7 @@ const EMPTY: Files = {
     diverged: null,
   },
   ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
-  ...{ isForcing: false, isOwnLog: false },
+  ...{ isForcing: false, logOrigin: null },
 };
 
 /** Only values that `inspect` can return together: a mark is one of Keel's own files, for example. */
@@ -232,7 +232,7 @@ const anyFiles = anyOf<Files>({
   restoredAs: () => [null, hex(OWN.clusterId)],
   forcedAs: () => [null, flags.name],
   isForcing: EITHER,
-  isOwnLog: () => (facts.files.hasLog ? [false, true] : [false]),
+  logOrigin: () => (facts.files.hasLog ? [null, 'own', 'copy'] : [null]),
 });
 
 const anyStore = anyOf<NonNullable<Facts['store']>>({

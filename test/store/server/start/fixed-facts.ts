@@ -27,7 +27,7 @@ export const NO_FILES: Files = {
     diverged: null,
   },
   ...{ founders: [], forcedAs: null, restoredAs: null, wasRemoved: false, hasRemovedData: false },
-  ...{ isForcing: false, isOwnLog: false },
+  ...{ isForcing: false, logOrigin: null },
 };
 
 /** The files of member a, which has last voted for itself. */

@@ -217,6 +217,18 @@ describe('--force-new-cluster', () => {
     expect(host.read('/d/member/forced')).toBeNull();
   });
 
+  test('that is left on is ignored with a warning, but acts again on a copy of the only member', () => {
+    const host = served();
+    const { revision } = open(host, flags);
+    expect(host.logged('--force-new-cluster is ignored')).toEqual([]);
+    host.restart('process');
+    expect(open(host, flags).revision).toBe(revision);
+    expect(host.logged('--force-new-cluster is ignored')).toHaveLength(1);
+    host.restart('process');
+    host.write('/d/member/wal.identity', 'another folder');
+    expect(open(host, flags).revision).toBe(revision + 1_000_000_000);
+  });
+
   test('lets an empty member without peers start, with a warning', () => {
     const host = new Host();
     open(host, { ...flags, initialCluster: clusterOf('a') });
