@@ -1,4 +1,4 @@
-/** `npm run suite -- slips`: deletes, moves and replaces the directories of running members, see test/suites/README.md. */
+/** `npm run suite -- slips`: deletes, moves, replaces and overwrites the directories of running members, see test/suites/README.md. */
 import { describeSlip, drawSlip } from '../support/slips/draw.js';
 import { playSlip } from '../support/slips/play.js';
 import { positive, suiteArgs } from './suite-args.js';

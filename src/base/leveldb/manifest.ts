@@ -8,7 +8,7 @@ import { withoutFlippedBit } from '../util/bytes/flipped-bit.js';
  *           type 1 whole, 2 first, 3 middle, 4 last; a rest of less than 7 bytes in a block is zeros
  *   record  a version edit: | tag varint | its fields | ...
  */
-const BLOCK_BYTES = 32 << 10;
+export const BLOCK_BYTES = 32 << 10;
 const HEADER_BYTES = 7;
 const MASK_DELTA = 0xa282ead8;
 

@@ -1,5 +1,5 @@
 /** Opens a member's data directory: at the start, and again when its lost files are back. */
-import type { RealPathGuard } from '../../base/env/disk/path-guard.js';
+import type { LostFiles } from '../../base/env/disk/lost-files.js';
 import type { RealEnv } from '../../base/env/real-env.js';
 import type { CertificateExpiries } from '../../base/env/tls/index.js';
 import type { Member, MemberConfig } from '../server/index.js';
@@ -52,31 +52,33 @@ export interface Reopening {
  * goes on rejecting whatever is left of the closed member.
  * @throws the error of the start. Nothing new is left open then
  */
-export async function reopen(lost: RealPathGuard, reopening: Reopening): Promise<OpenedMember> {
+export async function reopen(lost: LostFiles, reopening: Reopening): Promise<OpenedMember> {
   const { makeEnv, config, peerUrls, peerTls, expiries } = reopening;
   const env = makeEnv();
   const { guard } = env.disk;
   let member: Member | undefined;
-  let hasBegun = false;
+  const mustBeBack = async (): Promise<void> => {
+    if ((await lost.findAbsence()) !== null) throw new Error(`${config.dataDir} was moved again, or overwritten`);
+  };
   try {
     // Pin first and compare again, so that one of the two guards notices if a part is replaced at any moment.
-    const unpinInherited = guard.inherit(lost);
-    if ((await lost.findAbsence()) !== null) throw new Error(`${config.dataDir} was moved again`);
+    const unpinLent = lost.lendTo(guard);
+    await mustBeBack();
     const peers = await reservePeerPorts(env, peerUrls, peerTls, config.dataDir, expiries);
     env.net.dialFrom(localAddressOf(config, env.log));
     lost.unpinReplacedAtOpen();
-    hasBegun = true;
     member = await open(env, config, peers, { reopens: true });
     await listenPeers(member, peers);
+    // The new member knows only the ends that it has found, which may be those of a copy that came while it opened.
+    await mustBeBack();
     if (guard.check() !== null) throw guard.loss;
-    unpinInherited();
+    unpinLent();
     return { env, member, tlsWait: new TlsWait(env, config) };
   } catch (err) {
     // A part that was moved again may show first as damage.
     const reason = guard.check() ?? err;
     await new Promise<void>((done) => (member === undefined ? done() : member.stop(done)));
     await new Promise<void>((done) => env.close(done));
-    if (hasBegun) lost.noteWriteTimes();
     throw reason;
   }
 }

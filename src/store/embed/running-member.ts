@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RealPathGuard } from '../../base/env/disk/path-guard.js';
+import { LostFiles } from '../../base/env/disk/lost-files.js';
 import { AuditFile } from '../../base/env/logs/audit-file.js';
 import type { Rotation } from '../../base/env/logs/rotating-file.js';
 import type { Logger } from '../../base/util/interfaces/log.js';
@@ -49,7 +49,7 @@ const NOT_ITS_OWN =
   'the member stays stopped, because a file at its path is not as the member has left it; ' +
   'check that the directory holds the right data, and restart the member';
 
-type Reopen = (lost: RealPathGuard) => Promise<OpenedMember>;
+type Reopen = (lost: LostFiles) => Promise<OpenedMember>;
 
 /** Owns the client ports from the start to the stop. The member behind them is replaced if it has lost its files, and they come back. */
 export class Running implements RunningMember {
@@ -125,7 +125,7 @@ export class Running implements RunningMember {
   async #reopenWhenBack(halted: ClientService): Promise<void> {
     const { env, member } = halted.opened;
     await new Promise<void>((done) => member.stop(done));
-    const opened = await this.#openWhenBack(env.disk.guard);
+    const opened = await this.#openWhenBack(new LostFiles(env.disk.guard));
     if (opened === null) return;
     this.#log.info('the data directory is back at its path, and the member has opened it again');
     opened.member.memory.measure = member.memory.measure;
@@ -137,11 +137,10 @@ export class Running implements RunningMember {
   }
 
   /** @returns null if the member is stopped before its files are back */
-  async #openWhenBack(lost: RealPathGuard): Promise<OpenedMember | null> {
+  async #openWhenBack(lost: LostFiles): Promise<OpenedMember | null> {
     const { signal } = this.#stopRequest;
     let waitMs = LOOK_MS;
     let hasWarned = false;
-    lost.noteWriteTimes();
     while (await sleep(waitMs, true, { signal }).catch(() => false)) {
       const absence = await lost.findAbsence();
       const isDifferent = absence?.is === 'different';

@@ -84,8 +84,8 @@ export interface StartOptions {
   /**
    * Called after a failed fsync or a broken invariant. The member's state on disk is then safe, but its state in memory is not. The
    * default logs the error, also on stderr, and exits with code 1. Any other handler must stop using the member.
-   * It is also called, with the code ERR_PATH_LOST, if the data directory is deleted, moved or replaced while the member runs. The default
-   * does not exit then, and the member serves again if its files come back. With any other handler, the member stays stopped.
+   * It is also called, with the code ERR_PATH_LOST, if the data directory is deleted, moved, replaced or overwritten while the member runs.
+   * The default does not exit then, and the member serves again if its files come back. With any other handler, the member stays stopped.
    */
   readonly onFatal?: (err: Error) => void;
 }

@@ -1,4 +1,5 @@
 /** An embedded member without an `onFatal` of its own, whose files are lost and may come back. */
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -56,6 +57,7 @@ async function startWithKeys(options: StartOptions = {}) {
       expect([...(await readKeys(client))]).toEqual(expect.arrayContaining(ledger.acknowledged));
       expect(await statusOf('readyz')).toBe(200);
     },
+    expectFlushes: () => ledger.mustFlush(client, keel.clientUrls[0]!),
     async expectStaysStopped() {
       const files = listing(path(''));
       await sleep(SEVERAL_LOOKS_MS);
@@ -152,6 +154,33 @@ describe('a member that has lost its files', needsSystem('posix'), () => {
     renameSync(path('aside'), path('data'));
     await until(() => hasLogged('is not as the member has left it'));
     await expectStaysStopped();
+  });
+
+  test.each(['data', 'keel', 'wal'] as const)(
+    'stays stopped if an old copy was written over its %s right after the move',
+    async (target) => {
+      const { keel, hasLogged, expectFlushes, expectStaysStopped } = await startWithKeys();
+      await copy(path('data'), path('old'));
+      await expectFlushes();
+      // The member's thread is this one, so it cannot halt in between.
+      renameSync(path('data'), path('aside'));
+      execFileSync('cp', ['-a', `${pathOf(target, path('old'))}/.`, pathOf(target, path('aside'))]);
+      await until(() => hasLogged('closed the member'), 'the member to halt');
+      renameSync(path('aside'), path('data'));
+      await until(() => hasLogged('is not as the member has left it') || !keel.member.hasLostPath);
+      await expectStaysStopped();
+    },
+  );
+
+  test('serves again if only the times of its files were changed while they were away', async () => {
+    const { hasLogged, moveAside, expectServes } = await startWithKeys();
+    await moveAside(path('data'));
+    await sleep(SEVERAL_LOOKS_MS);
+    execFileSync('find', [path('aside'), '-exec', 'touch', '{}', '+']);
+    renameSync(path('aside'), path('data'));
+    await until(() => hasLogged('is not as the member has left it') || hasLogged('has opened it again'));
+    expect(hasLogged('has opened it again')).toBe(true);
+    await expectServes();
   });
 
   test('stays stopped if its symbolic link leads elsewhere when they are back', async () => {

@@ -12,9 +12,19 @@ export interface Undo {
   readonly repeatAfterMs: number | null;
 }
 
+/** An old copy is written over the member's files, as by `cp -a old/. data/`. */
+export interface Overwrite {
+  /** Whether the copy was made of the running process, so that it has the same files. Otherwise it is from an earlier start. */
+  readonly isOfSameStart: boolean;
+  /** Whether the target is moved aside before the copying, and moved back after it. */
+  readonly isAside: boolean;
+}
+
 export interface Slip {
   /** `restore` and `copy` move the target aside, and put a restored directory or an earlier copy in its place. */
-  readonly action: 'delete' | 'empty' | 'move' | 'restore' | 'copy';
+  readonly action: 'delete' | 'empty' | 'move' | 'restore' | 'copy' | 'overwrite';
+  /** Present if the action is `overwrite`. */
+  readonly overwrite?: Overwrite;
   readonly target: Target;
   /** In a `snapshot`, a single member sends one to a client, and a member with peers receives the leader's. */
   readonly state: 'rest' | 'busy' | 'large' | 'snapshot' | 'defrag';
@@ -56,6 +66,13 @@ const actions = fc.oneof(
   fc.record({ action: fc.constant('restore'), target: fc.constant('data'), undo: sometimes(undoOfRestore) }),
 );
 
+const overwrites = fc.record({
+  action: fc.constant('overwrite'),
+  target: fc.constantFrom('data', 'keel', 'wal'),
+  overwrite: fc.record({ isOfSameStart: fc.boolean(), isAside: fc.constantFrom(true, false, false) }),
+  undo: never,
+});
+
 const circumstances = fc.record({
   state: fc.constantFrom('rest', 'busy', 'large', 'snapshot', 'defrag'),
   size: fc.constantFrom(1, 1, 3),
@@ -67,8 +84,9 @@ const circumstances = fc.record({
 
 export function drawSlip(seed: number): Slip {
   // fast-check's first values for neighbouring seeds are alike, so take a later one.
-  const [action, circumstance] = fc.sample(fc.tuple(actions, circumstances), { seed, numRuns: 5, unbiased: true })[4]!;
-  const slip = { ...action, ...circumstance };
+  const parts = fc.tuple(actions, circumstances, fc.oneof({ weight: 4, arbitrary: never }, overwrites));
+  const [action, circumstance, overwrite] = fc.sample(parts, { seed, numRuns: 5, unbiased: true })[4]!;
+  const slip = { ...(overwrite ?? action), ...circumstance };
   // A member that is waiting for a snapshot is not ready, so the load balancer would give it no client.
   const canBalance = slip.size === 3 && slip.state !== 'snapshot' && waitsForHalt(slip);
   return { ...slip, hasBalancer: slip.hasBalancer && canBalance };
@@ -79,9 +97,14 @@ export function waitsForHalt({ undo, ending }: Slip): boolean {
   return undo === null ? ending !== 'at-once' : undo.afterMs === null;
 }
 
-export function describeSlip({ action, target, state, size, hasBalancer, undo, ending }: Slip): string {
+export function describeSlip({ action, overwrite, target, state, size, hasBalancer, undo, ending }: Slip): string {
   const members = size === 1 ? 'one member' : `three members${hasBalancer ? ' behind one address' : ''}`;
-  return [`${action} ${target}`, state, members, ...(undo === null ? [] : describeUndo(undo)), ending].join(', ');
+  const how = overwrite === undefined ? '' : describeOverwrite(overwrite);
+  return [`${action} ${target}${how}`, state, members, ...(undo === null ? [] : describeUndo(undo)), ending].join(', ');
+}
+
+function describeOverwrite({ isOfSameStart, isAside }: Overwrite): string {
+  return ` with a copy of ${isOfSameStart ? 'this' : 'an earlier'} start${isAside ? ' while it is aside' : ''}`;
 }
 
 function describeUndo({ afterMs, repeatAfterMs }: Undo): string[] {

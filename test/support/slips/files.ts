@@ -22,6 +22,11 @@ export async function copy(from: string, to: string): Promise<void> {
   await run('cp', ['-a', from, to]);
 }
 
+/** Writes a copy over the files of a directory, which keep their inodes. */
+export function overwrite(from: string, to: string): Promise<void> {
+  return copy(`${from}/.`, to);
+}
+
 /** `rm` fails if the member creates a file meanwhile, and an operator would then run it again. */
 export async function remove(...paths: string[]): Promise<void> {
   await untilPasses(() => run('rm', ['-rf', ...paths]));

@@ -21,12 +21,18 @@ function valueFor(key: string): Buffer {
 /** Writes keys, and remembers those that were acknowledged. */
 export class Ledger {
   readonly acknowledged: string[] = [];
+  readonly #prefix: string;
   #transactions = 0;
+
+  /** @param prefix keeps the keys apart from those of another ledger */
+  constructor(prefix = '') {
+    this.#prefix = prefix;
+  }
 
   /** @returns whether the transaction was acknowledged */
   async write(client: RawClient, { keys, bytes }: typeof SMALL): Promise<boolean> {
     const number = this.#transactions++;
-    const names = Array.from({ length: keys }, (_, i) => `${number}/${i}/${bytes}`);
+    const names = Array.from({ length: keys }, (_, i) => `${this.#prefix}${number}/${i}/${bytes}`);
     const success = names.map((key) => ({ request_put: { key: Buffer.from(key), value: valueFor(key) } }));
     const { ok } = await client.call('KV/Txn', 'TxnRequest', 'TxnResponse', { success }, PATIENCE_MS);
     if (ok) this.acknowledged.push(...names);
@@ -36,6 +42,20 @@ export class Ledger {
   /** Repeats a transaction until it is acknowledged, since an election may fail it. */
   async mustWrite(client: RawClient, shape: typeof SMALL): Promise<void> {
     await until(() => this.write(client, shape), `an acknowledged write at ${client.endpoint}`);
+  }
+
+  /** Writes until the member's store has flushed a key that was written after this call. */
+  async mustFlush(client: RawClient, metricsUrl: string): Promise<void> {
+    const flushes = async (): Promise<string> => {
+      const page = await (await fetch(`${metricsUrl}/metrics`)).text();
+      return /^etcd_disk_backend_commit_duration_seconds_count .*/m.exec(page)![0];
+    };
+    // The first flush may have begun before the call.
+    for (let i = 0; i < 2; i++) {
+      const before = await flushes();
+      await this.mustWrite(client, TINY);
+      await until(async () => (await flushes()) !== before, 'a flush');
+    }
   }
 }
 

@@ -11,9 +11,9 @@ import type { Member } from '../servers/cluster.js';
 import { Cluster } from '../servers/cluster.js';
 import { PATIENCE_MS, until } from '../time/until.js';
 import { BalancedClient } from './balanced-client.js';
-import type { Slip, Undo } from './draw.js';
+import type { Overwrite, Slip, Undo } from './draw.js';
 import { waitsForHalt } from './draw.js';
-import { copy, listing, pathOf, remove } from './files.js';
+import { copy, listing, overwrite, pathOf, remove } from './files.js';
 import { LARGE, Ledger, readKeys, SMALL, TINY } from './ledger.js';
 
 const CATCH_UP_ENTRIES = 5;
@@ -86,6 +86,7 @@ class Play {
 
   async run(): Promise<Outcome> {
     const { action, target, afterMs, undo, hasBalancer } = this.#slip;
+    if (this.#slip.overwrite !== undefined) return this.#runOverwrite(this.#slip.overwrite);
     const spareKeys = await this.#prepare();
     using balanced = hasBalancer ? await BalancedClient.connect(this.#cluster, this.#victim) : null;
     let path: string;
@@ -102,11 +103,7 @@ class Play {
     } finally {
       this.#isOver = true;
     }
-    await Promise.all(this.#loops);
-    for (const { name } of this.#peers) {
-      await this.#ledger.mustWrite(this.#cluster.client(name), TINY);
-      expectAll(this.#ledger.acknowledged, await readKeys(this.#cluster.client(name)), `the peer ${name}`);
-    }
+    await this.#expectPeersGoOn();
     if (action !== 'delete' && action !== 'empty') {
       if (undo === null) this.#putBack(path);
       await this.#expectOpens('the directory that was moved aside', this.#ledger.acknowledged);
@@ -115,19 +112,68 @@ class Play {
     return this.#isInWindow ? 'window' : 'clean';
   }
 
+  async #runOverwrite({ isOfSameStart, isAside }: Overwrite): Promise<Outcome> {
+    const { target, state, size, afterMs, hasBalancer } = this.#slip;
+    const { dataDir, metricsUrl } = this.#victim;
+    await this.#prepare();
+    await (isOfSameStart ? this.#whilePaused(() => copy(dataDir, this.#spare)) : this.#copyStopped());
+    await this.#ledger.mustFlush(this.#client, metricsUrl!);
+    using balanced = hasBalancer ? await BalancedClient.connect(this.#cluster, this.#victim) : null;
+    const path = pathOf(target, dataDir);
+    const copyOver = async (): Promise<void> => {
+      if (isAside) renameSync(path, this.#aside);
+      await overwrite(pathOf(target, this.#spare), isAside ? this.#aside : path);
+      if (isAside) renameSync(this.#aside, path);
+    };
+    const late = new Ledger('late');
+    try {
+      await this.#enterState();
+      await sleep(afterMs);
+      // A member that reads a table while `cp` has emptied it finds damage, and rightly exits.
+      const readsTables = target !== 'wal' && state !== 'rest';
+      await (readsTables ? this.#whilePaused(copyOver) : copyOver());
+      if (size === 1) await late.write(this.#client, TINY);
+      if (waitsForHalt(this.#slip)) await this.#expectStaysStopped(balanced, path);
+      await this.#endVictim(path);
+    } finally {
+      this.#isOver = true;
+    }
+    await this.#expectPeersGoOn();
+    if (late.acknowledged.length > 0) {
+      await this.#cluster.restart(this.#victim.name);
+      expectAll(late.acknowledged, await readKeys(this.#client), 'the directory that was overwritten');
+    }
+    return 'clean';
+  }
+
+  async #whilePaused(step: () => Promise<void>): Promise<void> {
+    this.#victim.process.pause();
+    await step().finally(() => this.#victim.process.resume());
+  }
+
+  async #expectPeersGoOn(): Promise<void> {
+    await Promise.all(this.#loops);
+    for (const { name } of this.#peers) {
+      await this.#ledger.mustWrite(this.#cluster.client(name), TINY);
+      expectAll(this.#ledger.acknowledged, await readKeys(this.#cluster.client(name)), `the peer ${name}`);
+    }
+  }
+
   /** Fills the store, and makes the copy or the snapshot. @returns the keys that it has */
   async #prepare(): Promise<string[]> {
-    const { process, dataDir } = this.#victim;
     for (let i = 0; i < 8; i++) await this.#ledger.mustWrite(this.#client, i % 2 === 0 ? SMALL : LARGE);
     const keys = [...this.#ledger.acknowledged];
     if (this.#slip.action === 'restore') await this.#saveSnapshot();
-    if (this.#slip.action === 'copy') {
-      // A follower may respond before its own log has the entry. A clean stop syncs the log, and the commit index too.
-      await process.stop();
-      await copy(dataDir, this.#spare);
-      await this.#cluster.restart(this.#victim.name);
-    }
+    if (this.#slip.action === 'copy') await this.#copyStopped();
     return keys;
+  }
+
+  /** A follower may respond before its own log has the entry. A clean stop syncs the log, and the commit index too. */
+  async #copyStopped(): Promise<void> {
+    const { process, dataDir, name } = this.#victim;
+    await process.stop();
+    await copy(dataDir, this.#spare);
+    await this.#cluster.restart(name);
   }
 
   async #saveSnapshot(): Promise<void> {
@@ -242,13 +288,13 @@ class Play {
     assert.doesNotMatch(process.log(), DAMAGE, 'the member has taken its own files for damaged');
   }
 
-  async #endVictim(): Promise<void> {
+  async #endVictim(own = this.#aside): Promise<void> {
     const { process } = this.#victim;
     assert.ok(process.running, 'the member has exited');
-    const aside = this.#slip.undo === null && waitsForHalt(this.#slip) ? listing(this.#aside) : null;
+    const aside = this.#slip.undo === null && waitsForHalt(this.#slip) ? listing(own) : null;
     if (this.#slip.ending === 'SIGKILL') await process.kill9();
     else assert.equal(await process.stop(), 'was ended by SIGTERM');
-    if (aside !== null) assert.deepEqual(listing(this.#aside), aside, 'the member has written as it stopped');
+    if (aside !== null) assert.deepEqual(listing(own), aside, 'the member has written as it stopped');
   }
 
   /** Checks that the member changes nothing at the path of its lost files during a step. */
@@ -262,19 +308,19 @@ class Play {
   }
 
   /** The member halts, lets its clients go, and does not take what is at the path for its own files. */
-  async #expectStaysStopped(balanced: BalancedClient | null): Promise<void> {
+  async #expectStaysStopped(balanced: BalancedClient | null, own = this.#aside): Promise<void> {
     await this.#expectHalted();
-    const aside = listing(this.#aside);
+    const aside = listing(own);
     await Promise.all([sleep(SEVERAL_LOOKS_MS), balanced?.expectMoves(this.#ledger)]);
     await this.#expectHalted();
-    assert.deepEqual(listing(this.#aside), aside, 'the member has written after it had halted');
+    assert.deepEqual(listing(own), aside, 'the member has written after it had halted');
   }
 
   async #expectHalted(): Promise<void> {
     const { process, metricsUrl } = this.#victim;
     await until(() => !process.running || process.log().includes('closed the member'), 'the member to notice the slip');
     assert.ok(process.running, 'the member has exited');
-    assert.match(process.log(), /"level":"error".* was (deleted or moved|replaced); .*runbook/);
+    assert.match(process.log(), /"level":"error".* was (deleted or moved;|replaced;|overwritten,) .*runbook/);
     const statusOf = async (page: string): Promise<number> => (await fetch(`${metricsUrl}/${page}`)).status;
     assert.deepEqual(await Promise.all(['health', 'readyz', 'livez', 'metrics'].map(statusOf)), [503, 503, 200, 200]);
     // A member that has never been ready leaves its clients waiting.

@@ -50,6 +50,8 @@ interface Waiting {
 export class DiskQueue {
   /** Called when `comparePaths` has found a lost path. */
   onSuspicion: () => void = () => {};
+  /** Called when a file lacks the end that was announced with this id, ahead of the callback of the sync that has found it. */
+  onLostEnd: (id: number) => void = () => {};
   #worker: Worker | null = null;
   readonly #shared: DiskShared;
   readonly #data = Buffer.from(new SharedArrayBuffer(DATA_BYTES));
@@ -131,7 +133,7 @@ export class DiskQueue {
     if (Atomics.exchange(control, DELAY, delayMs) !== delayMs) Atomics.notify(control, DELAY);
   }
 
-  /** Compares pins with their paths. Without a callback, the worker wakes the main thread only if it finds a lost path. */
+  /** Compares pins with their paths, and files with their ends. Without a callback, only a loss wakes the main thread. */
   comparePaths(pins: readonly PinnedPath[], cb?: SyncCallback): void {
     this.pushJson(OP_COMPARE, -1, pins);
     if (cb !== undefined) this.push(OP_FLUSHED, -1, 0, 0, null, cb);
@@ -255,6 +257,8 @@ export class DiskQueue {
       this.#callBack(null, -report);
     } else if (typeof report === 'number') {
       for (let i = 0; i < report; i++) this.#callBack(null);
+    } else if ('lostEnd' in report) {
+      this.onLostEnd(report.lostEnd);
     } else {
       this.#callBack(errorFrom(report.error, report.path));
     }

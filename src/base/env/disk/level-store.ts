@@ -29,6 +29,7 @@ import { usesTrick } from '../../util/runtime/tricks.js';
 import { lockFile } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
 import { LevelBatches } from './level-batch.js';
+import { LevelPins } from './level-pins.js';
 import { OpenFolder, syncFolderLater, withUsualPaths } from './open-folder.js';
 import type { RealPathGuard } from './path-guard.js';
 import { timePoolWork } from './pool-timer.js';
@@ -92,32 +93,53 @@ export class LevelStores implements KvStores {
   async #open(path: string, { create, rewind }: KvOpenOptions): Promise<LevelStore> {
     const dir = this.#guard?.writable(path) ?? path;
     if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
-    const releaseMaps = await holdMaps(dirname(dir), this.#log);
+    const parent = this.#hold(dirname(dir));
+    let folder: OpenFolder | undefined;
+    let db: Level | undefined;
+    let releaseMaps = async (): Promise<void> => {};
+    const release = () => releaseMaps().finally(() => parent?.close());
     try {
+      folder = this.#hold(dir);
+      // Check again, so that the open directories are the member's own.
+      this.#guard?.writable(path);
+      const location = folder?.lastingPath ?? dir;
+      releaseMaps = await holdMaps(parent?.lastingPath ?? dirname(dir), this.#log);
       const unlock = lockFile(`${dir}/LOCK`, 'shared');
       if (unlock === null) throw Object.assign(new Error(`${dir}/LOCK is locked`), { code: 'ERR_LOCKED' });
       try {
-        if (create) forgetUnfinishedStore(dir);
+        if (create) forgetUnfinishedStore(location);
         if (usesTrick('level-check')) await verifyTables(dir);
         // Check again, since the verification of a large store takes seconds.
         this.#guard?.writable(path);
-        if (rewind !== undefined) rewindLogs(dir, rewind);
+        if (rewind !== undefined) rewindLogs(location, rewind);
       } finally {
         unlock();
       }
-      return await this.#openChecked(dir, create, releaseMaps);
+      db = this.#levelAt(location, create);
+      await db.open();
+      folder ??= new OpenFolder(dir);
+      // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
+      if (create) await syncFolderLater(dirname(dir));
+      await syncFolderLater(dir);
+      const pins = this.#guard && new LevelPins(this.#guard, dir);
+      return new LevelStore(db, folder, release, this.#options, this.#guard, pins);
     } catch (err) {
-      await releaseMaps();
+      innermost(err).message = withUsualPaths(innermost(err).message);
+      await db?.close();
+      folder?.close();
+      await release();
       throw err;
     }
   }
 
-  async #openChecked(dir: string, create: boolean, releaseMaps: () => Promise<void>): Promise<LevelStore> {
+  /** LevelDB creates and deletes files by path, and asks no guard. So it gets paths that follow their directories, also for the maps. */
+  #hold(dir: string): OpenFolder | undefined {
+    return this.#guard?.isOn && usesTrick('level-fd') && fs.existsSync(dir) ? new OpenFolder(dir) : undefined;
+  }
+
+  #levelAt(location: string, create: boolean): Level {
     const o = this.#options;
-    // LevelDB's own thread creates and deletes files by path, and asks no guard. So it gets a path that follows the directory.
-    let folder = this.#guard?.isOn && usesTrick('level-fd') && fs.existsSync(dir) ? new OpenFolder(dir) : undefined;
-    const location = folder?.lastingPath ?? dir;
-    const db: Level = new ClassicLevel<Buffer, Buffer>(location, {
+    return new ClassicLevel<Buffer, Buffer>(location, {
       keyEncoding: 'buffer',
       valueEncoding: 'buffer',
       createIfMissing: create,
@@ -128,24 +150,6 @@ export class LevelStores implements KvStores {
       maxFileSize: o.maxFileSize,
       blockSize: o.blockSize,
     });
-    try {
-      await db.open();
-      folder ??= new OpenFolder(dir);
-      // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
-      if (create) await syncFolderLater(dirname(dir));
-      await syncFolderLater(dir);
-      // LevelDB replaces CURRENT only when it opens a store. Unlike the directory, that file also shows when the directory is emptied.
-      const unpinCurrent = this.#guard?.pin(`${dir}/CURRENT`, { isReplacedAtOpen: true });
-      // The directory's pin guards the store while a reopening replaces CURRENT.
-      const unpinDir = this.#guard?.pin(dir);
-      const release = () => releaseMaps().finally(unpinCurrent).finally(unpinDir);
-      return new LevelStore(db, folder, release, o, this.#guard);
-    } catch (err) {
-      innermost(err).message = withUsualPaths(innermost(err).message);
-      await db.close();
-      folder?.close();
-      throw err;
-    }
   }
 }
 
@@ -155,6 +159,7 @@ class LevelStore implements KvStore {
   readonly #release: () => Promise<void>;
   readonly #options: LevelOptions;
   readonly #guard: RealPathGuard | undefined;
+  readonly #pins: LevelPins | undefined;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
   readonly #batches: LevelBatches;
@@ -175,8 +180,10 @@ class LevelStore implements KvStore {
     release: () => Promise<void>,
     options: LevelOptions,
     guard?: RealPathGuard,
+    pins?: LevelPins,
   ) {
     this.#db = db;
+    this.#pins = pins;
     this.#guard = guard;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
     this.#batches = new LevelBatches(db);
@@ -232,6 +239,7 @@ class LevelStore implements KvStore {
         (err: unknown) => err,
       ));
     const writeMs = timeOfWrite();
+    if (failure === null) this.#pins?.afterBatch();
     if (failure !== null || !sync) return later(() => this.#written(failure, writeMs, cb));
     // LevelDB starts a new log without an fsync of the folder until the next change of the MANIFEST. After a power cut the file
     // would be missing, with all its synced batches. On macOS this also flushes the drive's cache, which LevelDB's own fsync
@@ -319,6 +327,7 @@ class LevelStore implements KvStore {
   }
 
   #compacted(err: Error | null, cb: IoCallback): void {
+    this.#pins?.afterCompaction();
     this.#childClosed();
     cb(err);
   }
@@ -361,6 +370,7 @@ class LevelStore implements KvStore {
         .close()
         .finally(() => this.#folder.close())
         .finally(this.#release)
+        .finally(() => this.#pins?.release())
         .then(
           () => later(() => cb(null)),
           (err: unknown) => later(() => cb(ioError(err, 'close'))),

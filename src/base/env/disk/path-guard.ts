@@ -1,20 +1,39 @@
 import * as fs from 'node:fs';
-import { dirname, isAbsolute, resolve, sep } from 'node:path';
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import type { IoError, PathGuard, Unpin } from '../../util/interfaces/env.js';
 import { ERR_PATH_LOST } from '../../util/interfaces/env.js';
 import type { DiskQueue } from './disk-queue.js';
+import { PinnedEnd } from './pinned-end.js';
 import type { PinnedPath } from './pinned-path.js';
 import { findLostPath } from './pinned-path.js';
 
-/** With the usual heartbeat, a tick then polls every 0.9 s. That is within a second, at under ten system calls per second. */
+/** With the usual heartbeat, a tick then polls every 0.9 s. That is within a second. */
 const POLL_MS = 850;
 /** Time that a running `rm -r` gets to reach a pinned path, after the member has missed another file. */
 const DELETION_MS = 3000;
 const DELETION_POLL_MS = 20;
-const WAY_OUT =
-  'this member has stopped working, and writes nothing more; move the directory back, or put the right data in place before you ' +
-  'restart the member, as "The data directory was moved or deleted" in the runbook says; ' +
-  'a program that embeds a member must call stop() before it removes the directory';
+const STOPPED = 'this member has stopped working, and writes nothing more';
+const PUT_IN_PLACE =
+  'put the right data in place before you restart the member, as "The data directory was moved or deleted" in the runbook says';
+const WAY_OUT = `move the directory back, or ${PUT_IN_PLACE}; a program that embeds a member must call stop() before it removes the directory`;
+
+export interface PinOptions extends Partial<Pick<PinnedPath, 'isReplacedAtOpen' | 'mayVanish'>> {
+  /** The content ends within this many bytes. Default: the size of the file. */
+  readonly size?: number;
+  /** The path to which the file is about to be renamed, within its directory. */
+  readonly finalPath?: string;
+}
+
+export type PinnedFile = PinnedPath & { readonly end: PinnedEnd };
+
+/** Each read would otherwise write a new access time, and could wait for the file system's journal. Only a file's owner may prevent that. */
+function openForReading(path: string): number {
+  try {
+    return fs.openSync(path, fs.constants.O_RDONLY | (fs.constants.O_NOATIME ?? 0));
+  } catch {
+    return fs.openSync(path, 'r');
+  }
+}
 
 function realPathOf(path: string): string {
   try {
@@ -35,25 +54,21 @@ function followsWorkingDirectory(path: string, real: string): boolean {
   }
 }
 
-/** A path that does not lead to the file that a halted member has left. */
-export interface Absence {
-  readonly path: string;
-  readonly is: 'missing' | 'different';
-}
-
-/** Decides whether a member's paths still lead to its files (src/store/server/DESIGN.md, "Lost paths"). */
+/** Decides whether a member's paths still lead to its files, and whether those have what it has written (src/store/server/DESIGN.md, "Lost paths"). */
 export class RealPathGuard implements PathGuard {
   /** A guard that is off pins nothing. The offline commands have one, since they move directories themselves. */
   readonly isOn: boolean;
   loss: IoError | null = null;
   /** The error of every write after a halt. It is not `loss` itself, which the member reports only once. */
   rejection: IoError | null = null;
+  /** The file that was found without its end while the member ran, or null. */
+  overwritten: string | null = null;
   onHalt: (() => void) | null = null;
+  /** Called before the member itself renames or deletes a path. */
+  beforeRemoval: ((path: string) => void) | null = null;
+  readonly onPoll = new Set<() => void>();
   readonly #queue: DiskQueue;
   #pins: PinnedPath[] = [];
-  /** Paths that a halted member has pinned too, each with the function that releases it in both guards. */
-  readonly #inherited = new Map<string, Unpin>();
-  readonly #writeTimes = new WeakMap<PinnedPath, bigint>();
   #pollAt = 0;
   #polls = 0;
   /** Those who wait until `suspect` has decided; null at any other time. */
@@ -64,34 +79,61 @@ export class RealPathGuard implements PathGuard {
     this.isOn = isOn;
     // The worker may have compared a pin that has been released since, so its report is only a suspicion.
     queue.onSuspicion = () => this.check();
+    queue.onLostEnd = (id) => {
+      const pin = this.#pins.find(({ end }) => end?.id === id);
+      if (pin !== undefined) this.loseContent(pin);
+    };
+  }
+
+  get pins(): readonly PinnedPath[] {
+    return this.#pins;
   }
 
   get mayHaveLost(): boolean {
     return this.loss !== null || this.#awaitingDecision !== null;
   }
 
-  /** @param options.isReplacedAtOpen whether the member itself replaces the file whenever it opens its data */
-  pin(path: string, { isReplacedAtOpen = false } = {}): Unpin {
-    // A pin may take over from an older one, whose loss must not go unnoticed.
-    const pin = this.isOn && this.check(path) === null ? this.#open(path, isReplacedAtOpen) : null;
-    if (pin === null) return () => {};
-    this.#pins.push(pin);
-    return () => {
-      // A halted member keeps every pin. Otherwise another file could get the inode number, and pass for the member's own.
-      if (this.rejection === null) this.#release(pin);
-    };
+  pin(path: string): Unpin {
+    const pin = this.#add(path, {}, false);
+    return () => this.unpin(pin);
+  }
+
+  pinContent(path: string): Unpin {
+    const pin = this.pinFile(path, { mayVanish: true });
+    return () => this.unpin(pin);
+  }
+
+  /** Pins a file with the end of its content. @returns null if nothing was pinned */
+  pinFile(path: string, options: PinOptions): PinnedFile | null {
+    return this.#add(path, options, true) as PinnedFile | null;
+  }
+
+  #add(path: string, options: PinOptions, hasEnd: boolean): PinnedPath | null {
+    const pin = this.isOn && this.check(path) === null ? this.#open(path, options, hasEnd) : null;
+    if (pin === null) return null;
+    // Check again, since a change in between would have pinned another's file, and this pin may take over from an older one.
+    if (this.check(path) !== null) {
+      this.#close(pin);
+      return null;
+    }
+    this.#pins = [...this.#pins, pin];
+    return pin;
   }
 
   /** @returns null if the path is lost already, or if its file system cannot tell */
-  #open(path: string, isReplacedAtOpen: boolean): PinnedPath | null {
+  #open(from: string, options: PinOptions, hasEnd: boolean): PinnedPath | null {
+    const { isReplacedAtOpen = false, mayVanish = false, finalPath: path = from } = options;
     let fd = -1;
     try {
-      fd = fs.openSync(this.real(path), 'r');
-      const real = realPathOf(this.real(path));
-      const [open, found] = [fs.fstatSync(fd, { bigint: true }), fs.statSync(real, { bigint: true })];
-      const { dev } = open.isDirectory() ? open : fs.statSync(dirname(real), { bigint: true });
+      fd = openForReading(this.real(from));
+      const opened = realPathOf(this.real(from));
+      const [open, found] = [fs.fstatSync(fd, { bigint: true }), fs.statSync(opened, { bigint: true })];
+      const { dev } = open.isDirectory() ? open : fs.statSync(dirname(opened), { bigint: true });
+      const real = path === from ? opened : join(dirname(opened), basename(path));
       const [given, staysRelative] = [resolve(path), followsWorkingDirectory(path, real)];
       if (open.dev === found.dev && open.ino === found.ino) {
+        const end = hasEnd ? new PinnedEnd(this.#queue, fd) : null;
+        end?.advance(options.size ?? Number(open.size));
         return {
           path,
           given,
@@ -103,28 +145,43 @@ export class RealPathGuard implements PathGuard {
           id: `${open.dev}:${open.ino}`,
           device: String(dev),
           isReplacedAtOpen,
+          mayVanish,
+          end,
         };
       }
     } catch (err) {
-      if (fd < 0 && (err as IoError).code === 'ENOENT') this.#lose(`${path} was deleted or moved`);
+      if (fd < 0 && !mayVanish && (err as IoError).code === 'ENOENT') this.#lose(`${path} was deleted or moved`);
     }
     if (fd >= 0) fs.closeSync(fd);
     return null;
   }
 
-  #release(pin: PinnedPath): void {
+  /** A halted member keeps every pin. Otherwise another file could get the inode number, and pass for the member's own. */
+  unpin(pin: PinnedPath | null): void {
+    if (pin !== null && this.rejection === null) this.release(pin);
+  }
+
+  /** As `unpin`, also after a halt. */
+  release(pin: PinnedPath): void {
     if (!this.#pins.includes(pin)) return;
     this.#pins = this.#pins.filter((other) => other !== pin);
-    fs.closeSync(pin.fd);
+    this.#close(pin);
+  }
+
+  #close({ end, fd }: PinnedPath): void {
+    end?.forget();
+    fs.closeSync(fd);
   }
 
   tick(now: number): void {
     if (now < this.#pollAt) return;
     this.#pollAt = now + POLL_MS;
     // The innermost pins also show the loss of their parents, unless they were moved into a new parent. So the parents take turns.
-    const parents = this.#pins.filter((pin) => this.#pins.some(({ real }) => real.startsWith(`${pin.real}${sep}`)));
+    const lasting = this.#pins.filter(({ mayVanish }) => !mayVanish);
+    const parents = lasting.filter((pin) => lasting.some(({ real }) => real.startsWith(`${pin.real}${sep}`)));
     const inTurn = parents[this.#polls++ % parents.length];
     this.#queue.comparePaths(this.#pins.filter((pin) => pin === inTurn || !parents.includes(pin)));
+    for (const poll of this.onPoll) poll();
   }
 
   /** @param near limits the check to the file systems on the way to this path, so that no other disk can block the caller */
@@ -134,6 +191,7 @@ export class RealPathGuard implements PathGuard {
     const pins = this.#pins.filter(({ device }) => devices.includes(device));
     const lost = findLostPath(fs, pins);
     if (lost !== null) this.#lose(lost);
+    for (const pin of pins) if (this.loss === null && pin.end?.isLost) this.#loseEnd(pin);
     return this.loss;
   }
 
@@ -160,8 +218,18 @@ export class RealPathGuard implements PathGuard {
     else this.#awaitingDecision.push(cb);
   }
 
-  #lose(what: string): void {
-    this.loss = Object.assign(new Error(`${what}; ${WAY_OUT}`), { code: ERR_PATH_LOST });
+  /** Halts the member for a file that lacks what the member has written. After a halt, the disk's thread also misses rejected writes. */
+  loseContent(pin: PinnedPath): void {
+    if (this.rejection === null) this.#loseEnd(pin);
+  }
+
+  #loseEnd({ real }: PinnedPath): void {
+    this.overwritten = real;
+    this.#lose(`${real} was overwritten, and lacks what the member has written`, PUT_IN_PLACE);
+  }
+
+  #lose(what: string, wayOut = WAY_OUT): void {
+    this.loss = Object.assign(new Error(`${what}; ${STOPPED}; ${wayOut}`), { code: ERR_PATH_LOST });
     if (this.rejection === null) this.#halt(what);
   }
 
@@ -169,70 +237,6 @@ export class RealPathGuard implements PathGuard {
     this.rejection = Object.assign(new Error(why), { code: 'EIO' });
     this.#queue.rejectWrites();
     this.onHalt?.();
-  }
-
-  /** Called when nothing of this process writes to the pinned files any more. A later change of one is then somebody else's. */
-  noteWriteTimes(): void {
-    for (const pin of this.#pins) {
-      try {
-        const stats = fs.fstatSync(pin.fd, { bigint: true });
-        if (stats.isFile()) this.#writeTimes.set(pin, stats.mtimeNs);
-      } catch {
-        // The descriptor is stale, as after a deletion on NFS, so this pin will never be found again.
-      }
-    }
-  }
-
-  /**
-   * Follows each path again, with its symbolic links as they are now. Unlike a loss, a return needs proof.
-   * @returns null if every path leads to its pin, and no pinned file has changed since `noteWriteTimes`
-   */
-  async findAbsence(): Promise<Absence | null> {
-    const absences = await Promise.all(this.#pins.map((pin) => this.#absenceOf(pin)));
-    return absences.find((absence) => absence !== null) ?? null;
-  }
-
-  async #absenceOf(pin: PinnedPath): Promise<Absence | null> {
-    const { path } = pin;
-    try {
-      const found = await fs.promises.stat(path, { bigint: true });
-      const open = fs.fstatSync(pin.fd, { bigint: true });
-      const isUnchanged = found.mtimeNs === (this.#writeTimes.get(pin) ?? found.mtimeNs);
-      return found.dev === open.dev && found.ino === open.ino && isUnchanged ? null : { path, is: 'different' };
-    } catch {
-      return { path, is: 'missing' };
-    }
-  }
-
-  /**
-   * Pins the paths of a halted member while a new member opens them. Otherwise the start would take a part that is moved again for damage.
-   * @returns the function to call once the new member has its own pins
-   */
-  inherit(halted: RealPathGuard): Unpin {
-    const unpins = halted.#pins
-      .filter(({ isReplacedAtOpen }) => !isReplacedAtOpen)
-      .map((theirs) => {
-        const unpin = this.pin(theirs.path);
-        this.#inherited.set(theirs.given, () => {
-          unpin();
-          halted.#release(theirs);
-        });
-        return unpin;
-      });
-    return () => {
-      this.#inherited.clear();
-      for (const unpin of unpins) unpin();
-    };
-  }
-
-  /** Called before the member itself renames or deletes a path. A start may do that to an inherited path, as in a repair. */
-  willRemove(path: string): void {
-    if (this.#inherited.size > 0 && this.check(path) === null) this.#inherited.get(resolve(path))?.();
-  }
-
-  /** Called before the data is opened again, so that an attempt that fails midway can be repeated. */
-  unpinReplacedAtOpen(): void {
-    for (const pin of this.#pins) if (pin.isReplacedAtOpen) this.#release(pin);
   }
 
   /** Lists the pins of a path and of its parents, the innermost first. */
@@ -263,6 +267,6 @@ export class RealPathGuard implements PathGuard {
   }
 
   close(): void {
-    for (const pin of this.#pins) this.#release(pin);
+    for (const pin of this.#pins) this.release(pin);
   }
 }

@@ -1,4 +1,5 @@
 import type * as Fs from 'node:fs';
+import type { PinnedEnd } from './pinned-end.js';
 
 /** A file or directory that is kept open, so that no other file can get its inode number. */
 export interface PinnedPath {
@@ -13,7 +14,12 @@ export interface PinnedPath {
   readonly id: string;
   /** The device of the directory, or of a file's parent. overlayfs gives its files other devices than their directories. */
   readonly device: string;
+  /** Whether the member itself replaces the file whenever it opens its data. */
   readonly isReplacedAtOpen: boolean;
+  /** Whether the path may lead nowhere. It is still lost if it leads to another file. */
+  readonly mayVanish: boolean;
+  /** Null unless the content is pinned too. */
+  readonly end: PinnedEnd | null;
 }
 
 /**
@@ -23,14 +29,14 @@ export interface PinnedPath {
  */
 export function findLostPath(fs: typeof Fs, pins: readonly PinnedPath[]): string | null {
   const idOf = ({ dev, ino }: Fs.BigIntStats): string => `${dev}:${ino}`;
-  for (const { real, fd, id } of pins) {
+  for (const { real, fd, id, mayVanish } of pins) {
     try {
       const found = idOf(fs.statSync(real, { bigint: true }));
       // Some file systems renumber a file while it is open. The descriptor then shows the new number too.
       if (found !== id && found !== idOf(fs.fstatSync(fd, { bigint: true }))) return `${real} was replaced`;
     } catch (err) {
       const { code } = err as NodeJS.ErrnoException;
-      if (code === 'ENOENT' || code === 'ENOTDIR') return `${real} was deleted or moved`;
+      if (!mayVanish && (code === 'ENOENT' || code === 'ENOTDIR')) return `${real} was deleted or moved`;
     }
   }
   return null;

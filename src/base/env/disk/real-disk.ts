@@ -97,7 +97,7 @@ export class RealDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    this.guard.willRemove(from);
+    this.guard.beforeRemoval?.(from);
     onFile(from, () => names.rename(this.guard.writable(from), this.guard.real(to)));
   }
 
@@ -124,7 +124,7 @@ export class RealDisk implements Disk {
   }
 
   removeTree(dir: string): void {
-    this.guard.willRemove(dir);
+    this.guard.beforeRemoval?.(dir);
     if (this.guard.check(dir) !== null) return;
     // Windows keeps a deleted file's name until its last reader has closed it.
     const maxRetries = process.platform === 'win32' ? 5 : 0;

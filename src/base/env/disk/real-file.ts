@@ -2,7 +2,7 @@ import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, wr
 import { dirname } from 'node:path';
 import { assert } from '../../util/assert.js';
 import { onFile } from '../../util/files/system-error.js';
-import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../../util/interfaces/env.js';
+import type { DiskFile, IoCallback, SyncCallback, SyncNote, Unpin } from '../../util/interfaces/env.js';
 import type { DiskQueue } from './disk-queue.js';
 import {
   OP_AFTER,
@@ -14,7 +14,9 @@ import {
   OP_SYNC_DIR,
   OP_TRUNCATE,
 } from './disk-runner.js';
-import type { RealPathGuard } from './path-guard.js';
+import type { PinnedFile, RealPathGuard } from './path-guard.js';
+import type { FileEnd } from './pinned-end.js';
+import { endOf } from './pinned-end.js';
 
 /** An operation kept until the sync of a lossy disk. `bytes` is null for a truncation to `offset`. */
 interface Held {
@@ -34,6 +36,9 @@ export class RealFile implements DiskFile {
   #held: Held[] = [];
   /** Whether the queue has had an operation of this file. */
   #wasQueued = false;
+  #pin: PinnedFile | null = null;
+  /** The end of the last write to a pinned file, until it is announced. */
+  #newEnd: FileEnd | null = null;
 
   constructor(queue: DiskQueue, guard: RealPathGuard, fd: number, path: string, lossy: boolean) {
     this.#queue = queue;
@@ -52,8 +57,15 @@ export class RealFile implements DiskFile {
     return this.#size;
   }
 
+  pinContent(size: number, finalPath = this.#path): Unpin {
+    const pin = this.#guard.pinFile(this.#path, { size, finalPath, mayVanish: true });
+    this.#pin = pin;
+    return () => this.#guard.unpin(pin);
+  }
+
   write(offset: number, chunks: readonly Buffer[]): void {
     this.#ready();
+    if (this.#pin !== null) this.#newEnd = endOf(offset, chunks) ?? this.#newEnd;
     this.#queue.write(this.#fd, offset, chunks);
     let end = offset;
     for (const chunk of chunks) end += chunk.length;
@@ -68,22 +80,44 @@ export class RealFile implements DiskFile {
 
   sync(cb: SyncCallback, note?: SyncNote): void {
     this.#ready();
+    const done = this.#guarded(cb, this.#newEnd);
     if (note === undefined) {
-      this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, cb);
+      this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, done);
     } else {
       const file = note.file as RealFile;
       assert(file instanceof RealFile && file.#queue === this.#queue, 'a note goes to a file of the same disk');
       file.#ready();
-      this.#queue.push(OP_SYNC, this.#fd, file.#fd, note.offset, note.bytes, cb);
+      this.#queue.push(OP_SYNC, this.#fd, file.#fd, note.offset, note.bytes, done);
       file.#size = Math.max(file.#size, note.offset + note.bytes.length);
     }
+    this.#announceEnd();
     this.#queue.publish();
   }
 
   flushed(cb: IoCallback): void {
     this.#ready();
-    this.#queue.push(OP_FLUSHED, this.#fd, 0, 0, null, cb);
+    // A lossy disk has not written anything yet.
+    this.#queue.push(OP_FLUSHED, this.#fd, 0, 0, null, this.#lossy ? cb : this.#guarded(cb, this.#newEnd));
+    if (!this.#lossy) this.#announceEnd();
     this.#queue.publish();
+  }
+
+  /** Makes an operation on a pinned file fail if the member has halted meanwhile, since the file may then lack what was written. */
+  #guarded(cb: SyncCallback, end: FileEnd | null): SyncCallback {
+    const pin = this.#pin;
+    if (pin === null) return cb;
+    return (err, diskMs) => {
+      const failure = err ?? this.#guard.rejection;
+      // After an error of the disk, the content is unknown.
+      if (failure !== null) this.#guard.unpin(pin);
+      else if (end !== null) pin.end.confirm(end);
+      cb(failure, diskMs);
+    };
+  }
+
+  #announceEnd(): void {
+    if (this.#newEnd !== null) this.#pin?.end.announce(this.#newEnd);
+    this.#newEnd = null;
   }
 
   rename(to: string): void {

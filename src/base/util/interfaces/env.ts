@@ -113,8 +113,9 @@ export const PATH_LOST_TEXT = 'the member has lost its data directory';
 export type Unpin = () => void;
 
 /**
- * Notices when a pinned path no longer leads to the file or directory that was pinned. From then on the disk and the stores reject
- * every write, and remove nothing. The disk asks the guard by itself before it creates, renames or removes a file.
+ * Notices when a pinned path no longer leads to the file or directory that was pinned, or when a pinned file has lost the end of its
+ * content. From then on the disk and the stores reject every write, and remove nothing. The disk asks the guard by itself before it
+ * creates, renames or removes a file, and before it reports a sync.
  */
 export interface PathGuard {
   /** Names the lost path and the way out; null until a path is lost. */
@@ -127,6 +128,8 @@ export interface PathGuard {
   whenDecided(cb: () => void): void;
   /** Pins what the path leads to now, and resolves its symbolic links for good. The disk's end releases all pins. */
   pin(path: string): Unpin;
+  /** Pins the content of a file that is no longer written. The file may be missing or be deleted, but not be overwritten or replaced. */
+  pinContent(path: string): Unpin;
   /** Compares the pins with their paths about once per second, off the main thread. */
   tick(now: number): void;
   /** Compares the pins with their paths at once. @returns `loss` */
@@ -152,6 +155,11 @@ export interface DiskFile {
   readonly path: string;
   /** Length in bytes, including queued operations. */
   readonly size: number;
+  /**
+   * As `PathGuard.pinContent`, for the first `size` bytes and all that `write` appends to them. A sync fails if the file lacks any of it.
+   * @param finalPath the path to which the file will be renamed
+   */
+  pinContent?(size: number, finalPath?: string): Unpin;
   /** Queued. Do not change the buffers until a later sync or flush has called back. */
   write(offset: number, chunks: readonly Buffer[]): void;
   /** Queued. Sets the length, filling with zeros: to preallocate, or to cut a tail. */

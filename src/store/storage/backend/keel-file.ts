@@ -1,6 +1,6 @@
 import { crc32c } from '../../../base/util/bytes/crc32c.js';
 import { hex, parseHex } from '../../../base/util/bytes/hex.js';
-import type { Disk } from '../../../base/util/interfaces/env.js';
+import type { Disk, Unpin } from '../../../base/util/interfaces/env.js';
 import { BackendError } from './errors.js';
 
 /*
@@ -93,6 +93,11 @@ export function writeKeelFile(disk: Disk, dir: string, file: KeelFile): void {
   }
   disk.rename(`${dir}/${BESIDE}`, `${dir}/${NAME}`);
   disk.fsyncDir(dir);
+}
+
+/** Pins the file's content, since an old copy of it could name a store that a snapshot has replaced. */
+export function pinKeelFile(disk: Disk, dir: string): Unpin | undefined {
+  return disk.guard?.pinContent(`${dir}/${NAME}`);
 }
 
 /** @throws BackendError ERR_OWNER */

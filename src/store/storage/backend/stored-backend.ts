@@ -1,6 +1,6 @@
 import { assert, assertSafe } from '../../../base/util/assert.js';
 import type { Histogram } from '../../../base/util/collections/histogram.js';
-import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/interfaces/env.js';
+import type { Disk, Env, KvSnapshot, KvStore, Timers, Unpin } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
 import { Bucket } from './bucket.js';
@@ -10,7 +10,7 @@ import { BackendError, noRoom } from './errors.js';
 import type { AppliedState, Done } from './flusher.js';
 import { Flusher } from './flusher.js';
 import type { Owner } from './keel-file.js';
-import { checkOwner, KEEL_FORMAT, readKeelFile, writeKeelFile } from './keel-file.js';
+import { checkOwner, KEEL_FORMAT, pinKeelFile, readKeelFile, writeKeelFile } from './keel-file.js';
 import type { Loaded } from './load.js';
 import { loadStore, openStore } from './load.js';
 import type { BackendOptions } from './options.js';
@@ -60,6 +60,7 @@ export class StoredBackend implements Backend {
   #owner: Owner | undefined;
   /** Whether the file KEEL is known to have the format that value files need. */
   #isCurrentFormat = false;
+  #unpinKeelFile: Unpin | undefined;
   readonly #overlay = new Overlay();
   readonly #reclaimer: Reclaimer;
   readonly #flusher: Flusher;
@@ -92,6 +93,7 @@ export class StoredBackend implements Backend {
     this.#storeName = name;
     this.#storeNumber = Number(name.slice('db-'.length));
     this.#owner = owner;
+    this.#unpinKeelFile = pinKeelFile(env.disk, dir);
     this.#store = loaded.store;
     const c = loaded.counters;
     this.#index = c.index;
@@ -165,8 +167,14 @@ export class StoredBackend implements Backend {
   adopt(owner: Owner): void {
     checkOwner(this.#dir, this.#owner, owner);
     if (this.#owner !== undefined) return;
-    writeKeelFile(this.#disk, this.#dir, { store: this.#storeName, owner });
+    this.#writeKeelFile(this.#storeName, owner);
     this.#owner = owner;
+  }
+
+  #writeKeelFile(store: string, owner: Owner | undefined): void {
+    this.#unpinKeelFile?.();
+    writeKeelFile(this.#disk, this.#dir, { store, owner });
+    this.#unpinKeelFile = pinKeelFile(this.#disk, this.#dir);
   }
 
   put(bucket: Bucket, key: Buffer, value: Buffer, before?: number): void {
@@ -185,8 +193,7 @@ export class StoredBackend implements Backend {
 
   /** Migrates a folder of format 1 with one rename, before its first value file is written. Earlier builds then refuse the folder. */
   #raiseFormat(): void {
-    if (readKeelFile(this.#disk, this.#dir)?.format !== KEEL_FORMAT)
-      writeKeelFile(this.#disk, this.#dir, { store: this.#storeName, owner: this.#owner });
+    if (readKeelFile(this.#disk, this.#dir)?.format !== KEEL_FORMAT) this.#writeKeelFile(this.#storeName, this.#owner);
     this.#isCurrentFormat = true;
   }
 
@@ -505,7 +512,7 @@ export class StoredBackend implements Backend {
     const name = path.slice(path.lastIndexOf('/') + 1);
     const oldName = this.#storeName;
     const oldStore = this.#store;
-    writeKeelFile(this.#disk, this.#dir, { store: name, owner: this.#owner });
+    this.#writeKeelFile(name, this.#owner);
     // From here on the new store is found after a crash.
     this.#store = loaded.store;
     this.#storeName = name;
@@ -553,6 +560,7 @@ export class StoredBackend implements Backend {
     this.#store.close((err) => {
       const failure = err === null ? this.#flusher.failed : BackendError.from(err, 'backend: close');
       const waiters = this.#closing ?? [];
+      this.#unpinKeelFile?.();
       this.#closed = true;
       for (const cb of waiters) cb(failure);
     });

@@ -19,6 +19,8 @@ import type { WalOpened, WalOptions, WalPoint, WalPromise } from './types.js';
 
 const SEGMENT_BYTES = 64_000_000;
 const WALS_MAX = 5;
+/** The content of this many segments is pinned, which takes a descriptor for each. A start reads no older ones. */
+const PINNED_SEGMENTS = 5;
 const REWRITE_BYTES = 1 << 20;
 /** Highest mark counter that an unfinished creation can leave. */
 const CREATION_COUNTER = 1;
@@ -254,6 +256,8 @@ export class Wal {
   #onClosed: IoCallback | null = null;
   readonly #unpinDir: Unpin | undefined;
   #unpinSegment: Unpin | undefined;
+  /** Releases the content of the newest segments, oldest first. An old copy has one of them without its end. */
+  readonly #unpinContents: (Unpin | undefined)[];
 
   private constructor(disk: Disk, dir: string, options: WalOptions, tail: Tail) {
     this.#disk = disk;
@@ -276,6 +280,8 @@ export class Wal {
     this.#promise = encodePromise(tail.hardState, tail.metadata);
     this.#unpinDir = disk.guard?.pin(dir);
     this.#pinSegment();
+    const full = tail.segments.slice(-PINNED_SEGMENTS, -1).map(({ name }) => disk.guard?.pinContent(pathIn(dir, name)));
+    this.#unpinContents = [...full, tail.file.pinContent?.(tail.offset)];
   }
 
   /** First error, after which the log accepts no writes; else null. */
@@ -367,6 +373,7 @@ export class Wal {
   release(index: number): void {
     if (this.#failed !== null || this.#closed) return;
     while (this.#settledSegments > this.#maxWals && this.#segments[1]!.index <= index) {
+      this.#keepPinned(this.#segments.length - 1);
       // A deleted file that reappears after a crash is harmless: open starts after the last hole.
       this.#discards++;
       this.#disk.discard(pathIn(this.#dir, this.#segments[0]!.name), this.#onDiscarded);
@@ -417,6 +424,7 @@ export class Wal {
     }
     this.#file.close();
     this.#mark.close(() => {
+      this.#keepPinned(0);
       this.#unpinSegment?.();
       this.#unpinDir?.();
       // Report the close only once deletions have ended, so that the next open does not list a segment that then
@@ -549,6 +557,8 @@ export class Wal {
     encoder.record(WalRecordType.CRC, EMPTY);
     encoder.record(WalRecordType.METADATA, this.#metadata);
     if (this.#hardState !== null) encoder.hardState(this.#hardState);
+    this.#unpinContents.push(next.pinContent?.(0, pathIn(this.#dir, name)));
+    this.#keepPinned(PINNED_SEGMENTS);
     this.#file = next;
     this.#next = null;
     this.#sequence = sequence;
@@ -574,6 +584,10 @@ export class Wal {
     this.#settledSegments++;
     this.#pinSegment();
   };
+
+  #keepPinned(segments: number): void {
+    while (this.#unpinContents.length > segments) this.#unpinContents.shift()?.();
+  }
 
   /** Moves the pin to the newest segment that has its name, since `release` may delete the older segments. */
   #pinSegment(): void {

@@ -155,6 +155,22 @@ describe('a disk with a pinned directory', needsSystem('posix'), () => {
 });
 
 test(
+  'a store that is being opened changes nothing in a directory that takes the place of its own',
+  needsSystem('linux'),
+  async () => {
+    const env = new RealEnv({ guardsPaths: true });
+    env.disk.guard.pin(at('data'));
+    const opened = outcomeOf((cb) => env.stores.open(at('data', 'inner'), { create: true }, cb));
+    swap();
+    const before = listing(at('data'));
+    expect((await opened)?.message).toContain('was replaced');
+    await promisify(env.close).call(env);
+    expect(listing(at('data'))).toEqual(before);
+    expect(fs.readdirSync(at('aside'))).toEqual(['file', 'inner']);
+  },
+);
+
+test(
   'a missing file is no fatal error if its deletion goes on to a pinned directory',
   needsSystem('posix'),
   async () => {
