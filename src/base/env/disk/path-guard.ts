@@ -24,6 +24,8 @@ export interface PinOptions extends Partial<Pick<PinnedPath, 'isReplacedAtOpen' 
   readonly finalPath?: string;
 }
 
+/** `end` is null unless the content is pinned too. */
+type Pin = PinnedPath & { readonly end: PinnedEnd | null };
 export type PinnedFile = PinnedPath & { readonly end: PinnedEnd };
 
 /** Each read would otherwise write a new access time, and could wait for the file system's journal. Only a file's owner may prevent that. */
@@ -68,7 +70,7 @@ export class RealPathGuard implements PathGuard {
   beforeRemoval: ((path: string) => void) | null = null;
   readonly onPoll = new Set<() => void>();
   readonly #queue: DiskQueue;
-  #pins: PinnedPath[] = [];
+  #pins: Pin[] = [];
   #pollAt = 0;
   #polls = 0;
   /** Those who wait until `suspect` has decided; null at any other time. */
@@ -85,7 +87,7 @@ export class RealPathGuard implements PathGuard {
     };
   }
 
-  get pins(): readonly PinnedPath[] {
+  get pins(): readonly Pin[] {
     return this.#pins;
   }
 
@@ -108,7 +110,7 @@ export class RealPathGuard implements PathGuard {
     return this.#add(path, options, true) as PinnedFile | null;
   }
 
-  #add(path: string, options: PinOptions, hasEnd: boolean): PinnedPath | null {
+  #add(path: string, options: PinOptions, hasEnd: boolean): Pin | null {
     const pin = this.isOn && this.check(path) === null ? this.#open(path, options, hasEnd) : null;
     if (pin === null) return null;
     // Check again, since a change in between would have pinned another's file, and this pin may take over from an older one.
@@ -121,7 +123,7 @@ export class RealPathGuard implements PathGuard {
   }
 
   /** @returns null if the path is lost already, or if its file system cannot tell */
-  #open(from: string, options: PinOptions, hasEnd: boolean): PinnedPath | null {
+  #open(from: string, options: PinOptions, hasEnd: boolean): Pin | null {
     const { isReplacedAtOpen = false, mayVanish = false, finalPath: path = from } = options;
     let fd = -1;
     try {
@@ -157,18 +159,18 @@ export class RealPathGuard implements PathGuard {
   }
 
   /** A halted member keeps every pin. Otherwise another file could get the inode number, and pass for the member's own. */
-  unpin(pin: PinnedPath | null): void {
+  unpin(pin: Pin | null): void {
     if (pin !== null && this.rejection === null) this.release(pin);
   }
 
   /** As `unpin`, also after a halt. */
-  release(pin: PinnedPath): void {
+  release(pin: Pin): void {
     if (!this.#pins.includes(pin)) return;
     this.#pins = this.#pins.filter((other) => other !== pin);
     this.#close(pin);
   }
 
-  #close({ end, fd }: PinnedPath): void {
+  #close({ end, fd }: Pin): void {
     end?.forget();
     fs.closeSync(fd);
   }
@@ -219,11 +221,11 @@ export class RealPathGuard implements PathGuard {
   }
 
   /** Halts the member for a file that lacks what the member has written. After a halt, the disk's thread also misses rejected writes. */
-  loseContent(pin: PinnedPath): void {
+  loseContent(pin: Pin): void {
     if (this.rejection === null) this.#loseEnd(pin);
   }
 
-  #loseEnd({ real }: PinnedPath): void {
+  #loseEnd({ real }: Pin): void {
     this.overwritten = real;
     this.#lose(`${real} was overwritten, and lacks what the member has written`, PUT_IN_PLACE);
   }
@@ -240,7 +242,7 @@ export class RealPathGuard implements PathGuard {
   }
 
   /** Lists the pins of a path and of its parents, the innermost first. */
-  above(path: string): PinnedPath[] {
+  above(path: string): Pin[] {
     if (this.#pins.length === 0) return [];
     const inside = `${resolve(path)}${sep}`;
     const pins = this.#pins.filter(({ given }) => inside.startsWith(`${given}${sep}`));

@@ -1,5 +1,4 @@
 import type * as Fs from 'node:fs';
-import type { PinnedEnd } from './pinned-end.js';
 
 /** A file or directory that is kept open, so that no other file can get its inode number. */
 export interface PinnedPath {
@@ -18,8 +17,6 @@ export interface PinnedPath {
   readonly isReplacedAtOpen: boolean;
   /** Whether the path may lead nowhere. It is still lost if it leads to another file. */
   readonly mayVanish: boolean;
-  /** Null unless the content is pinned too. */
-  readonly end: PinnedEnd | null;
 }
 
 /**
