@@ -106,7 +106,7 @@ test(
       code: 'ERR_LOCKED',
       message: 'the lock "a" is still taken: the wait timed out after 500 ms',
     });
-    expect(Math.floor((world.now - began) / 100)).toBe(8);
+    expect(Math.floor(Math.round(world.now - began) / 100)).toBe(8);
     expect([await world.queue('a'), await leaseCount(world)]).toEqual([[''], 1]);
   }),
 );
@@ -126,7 +126,7 @@ test.each<[string, (line: Line) => void]>([
       message: 'the wait for the lock "a" timed out after 500 ms, before the store had responded',
       grpcCode: GrpcCode.DEADLINE_EXCEEDED,
     });
-    expect(Math.floor((world.now - began) / 100)).toBe(5);
+    expect(Math.floor(Math.round(world.now - began) / 100)).toBe(5);
   }),
 );
 
