@@ -48,9 +48,16 @@ export function liveTables(manifest: Buffer): TableFile[] | null {
   return parseManifest(manifest)?.tables ?? null;
 }
 
-/** @returns the live tables, and the number of the first log that is not in them; null for a damaged MANIFEST */
-export function parseManifest(manifest: Buffer): { tables: TableFile[]; firstLog: number } | null {
-  const state = { tables: new Map<number, TableFile>(), firstLog: 0 };
+interface LogPosition {
+  /** The number of the first log that is not in the tables. */
+  firstLog: number;
+  /** No table has a change with a higher sequence number. */
+  lastSequence: number;
+}
+
+/** @returns null for a damaged MANIFEST */
+export function parseManifest(manifest: Buffer): ({ tables: TableFile[] } & LogPosition) | null {
+  const state = { tables: new Map<number, TableFile>(), firstLog: 0, lastSequence: 0 };
   for (const { data } of logRecords(manifest)) {
     if (data === null || !applyEdit(data, state)) return null;
   }
@@ -102,7 +109,7 @@ function isZero(bytes: Buffer): boolean {
   return bytes.every((byte) => byte === 0);
 }
 
-function applyEdit(edit: Buffer, state: { tables: Map<number, TableFile>; firstLog: number }): boolean {
+function applyEdit(edit: Buffer, state: { tables: Map<number, TableFile> } & LogPosition): boolean {
   const { tables } = state;
   const r = new Varints(edit);
   while (!r.done) {
@@ -113,8 +120,10 @@ function applyEdit(edit: Buffer, state: { tables: Map<number, TableFile>; firstL
       case TAG.log:
         state.firstLog = r.next();
         break;
-      case TAG.next:
       case TAG.sequence:
+        state.lastSequence = r.next();
+        break;
+      case TAG.next:
       case TAG.previousLog:
         r.next();
         break;

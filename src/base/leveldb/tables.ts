@@ -3,7 +3,8 @@ import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '../util/bytes/crc32c.js';
 import { withFile } from '../util/files/system-error.js';
-import { liveTables, masked, Varints } from './manifest.js';
+import { readLoggedBatches } from './log.js';
+import { liveTables, masked, parseManifest, Varints } from './manifest.js';
 import { unsnappy } from './snappy.js';
 
 /*
@@ -46,6 +47,25 @@ export async function verifyTables(dir: string): Promise<void> {
     const name = [`${base}.ldb`, `${base}.sst`].find((candidate) => names.has(candidate));
     if (name === undefined) throw new Damaged(`${join(dir, `${base}.ldb`)} is gone`);
     await verifyTable(join(dir, name), bytes);
+  }
+}
+
+/**
+ * Verifies that each log goes on where the tables and the earlier logs end. If an old copy was written over a store, its MANIFEST lacks the
+ * later tables, and LevelDB would replay the newest log without them.
+ * @throws an error with code ERR_CORRUPT
+ */
+export async function verifyLogs(dir: string): Promise<void> {
+  const manifest = await readManifest(dir);
+  const position = manifest && parseManifest(manifest.bytes);
+  if (position === null) return;
+  let next = position.lastSequence + 1;
+  let lastPath = '';
+  for (const { path, sequence, changes } of readLoggedBatches(dir, position.firstLog)) {
+    if (path !== lastPath && sequence > next)
+      throw new Damaged(`the writes before ${path} are missing, as if old files had been copied over the store`);
+    lastPath = path;
+    next = Math.max(next, sequence + changes.length);
   }
 }
 

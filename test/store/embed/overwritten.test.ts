@@ -87,6 +87,31 @@ describe('a member over whose files an old copy is written', needsSystem('posix'
     expect(failures).toMatchObject(OVERWRITTEN);
   });
 
+  test('acknowledges no further write after tar has replaced them', async () => {
+    const { client, ledger, flush } = await startWatched();
+    await copyOf(path('data'), path('old'));
+    await flush();
+    await promisify(execFile)('tar', ['-C', path('old'), '-cf', path('old.tar'), '.']);
+    await promisify(execFile)('tar', ['-C', path('data'), '-xf', path('old.tar')]);
+    expect(await ledger.write(client, TINY)).toBe(false);
+  });
+
+  test('has all its keys at its next start, if only its store was overwritten', async () => {
+    const [ledger, store] = [new Ledger(), path('data/member/keel')];
+    // With the usual sizes, the store has no value files and no tables before its restart.
+    const config = { tuning: { ...memberDefaults().tuning, flushIntervalMs: 20 } };
+    const first = await startWatched(config, ledger);
+    await first.flush();
+    await copyOf(store, path('old'));
+    await first.flush();
+    await first.keel.stop();
+    const second = await startWatched(config, ledger);
+    await second.flush();
+    await overwrite(path('old'), store);
+    await second.keel.stop();
+    expect(await readKeys((await startWatched()).client)).toEqual(new Set(ledger.acknowledged));
+  });
+
   test('notices it without a request', async () => {
     const { failures, flush } = await startWatched();
     await copyOf(path('data'), path('old'));

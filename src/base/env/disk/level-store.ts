@@ -6,7 +6,7 @@ import { rewindLogs } from '../../leveldb/log.js';
 import { holdMaps } from '../../leveldb/memory-maps.js';
 import { middleKey } from '../../leveldb/middle-key.js';
 import { markTables } from '../../leveldb/table-marks.js';
-import { verifyTables } from '../../leveldb/tables.js';
+import { verifyLogs, verifyTables } from '../../leveldb/tables.js';
 import { forgetUnfinishedStore } from '../../leveldb/unfinished-store.js';
 import { withFile } from '../../util/files/system-error.js';
 import type {
@@ -112,6 +112,7 @@ export class LevelStores implements KvStores {
         // Check again, since the verification of a large store takes seconds.
         this.#guard?.writable(path);
         if (rewind !== undefined) rewindLogs(location, rewind);
+        await verifyLogs(location);
       } finally {
         unlock();
       }
