@@ -33,7 +33,8 @@ export class BackupSurvey {
     this.#store ??= this.#env.openObjects(this.#flags.backupUrl);
     this.#cancel = runTask(listWrittenHistories(this.#store, this.#written), (err, written) => {
       if (err instanceof AssertionError) return this.#env.fatal(err);
-      this.#written = written ?? this.#written;
+      // A history that has vanished still counts, since its mount may be gone.
+      this.#written = [...new Set([...this.#written, ...(written ?? [])])].sort();
       this.facts = err === null ? this.#factsOf(this.#written) : { state: 'failed', error: err.message };
       this.#timer = this.#env.timers.set(LIST_AGAIN_MS, () => this.keepListing(onListed));
       onListed();

@@ -233,6 +233,14 @@ test('members see a backup whose mount appears while they wait for a peer', () =
   story.mustWait();
 });
 
+test('a member goes on waiting when the mount of its backup vanishes', () => {
+  const { story } = afterLoss('--initial-cluster', 1);
+  story.boot();
+  story.mustWait();
+  story.cluster.objects.objects.clear();
+  expect(story.mustWait()).toContain('has the keys');
+});
+
 test('--backup-ignore-history is rejected without --backup-url', () => {
   const story = new Story('--initial-cluster', 1);
   story.boot({ backupUrl: '', backupIgnoreHistory: HISTORY });
