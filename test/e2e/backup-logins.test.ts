@@ -46,6 +46,11 @@ class Backup {
     );
   }
 
+  /** Waits for the first snapshot. Earlier entries are in that snapshot, and in no file of the log. */
+  async begun(): Promise<void> {
+    await expect.poll(async () => (await this.files()).some(({ name }) => name.includes('.snap'))).toBe(true);
+  }
+
   /** Waits until the backup has the login of a token. @returns the token that its entry there would make */
   async copyOf(token: string): Promise<string> {
     const index = Number(token.split('.')[1]) + 1;
@@ -94,7 +99,14 @@ async function start(backup: Backup, options: ClusterOptions): Promise<Cluster> 
   const keelFlags = [`--backup-url=${backup.url}`, ...(options.keelFlags ?? [])];
   const cluster = await Cluster.start({ ...options, users: true, flags: ['--bcrypt-cost=4'], keelFlags });
   onTestFinished(() => cluster.dispose());
+  await backup.begun();
   return cluster;
+}
+
+async function lead(cluster: Cluster, name: string): Promise<void> {
+  const id = (await cluster.statuses(PATIENCE_MS)).get(name)!.memberId;
+  const leader = await cluster.leader();
+  if (leader !== name) await ctlAt(cluster, cluster.member(leader), 'move-leader', BigInt(id).toString(16));
 }
 
 function post({ clientUrl }: Member, path: string, body: object, token = ''): Promise<Response> {
@@ -146,9 +158,7 @@ test('members of both releases take turns at one history', needs(OLD, 'etcdctl')
   const backup = new Backup();
   const cluster = await start(backup, { kinds: [OLD, 'keel', 'keel'] });
   for (const name of ['m1', 'm2', 'm1', 'm3']) {
-    const id = (await cluster.statuses(PATIENCE_MS)).get(name)!.memberId;
-    const leader = await cluster.leader();
-    if (leader !== name) await ctlAt(cluster, cluster.member(leader), 'move-leader', BigInt(id).toString(16));
+    await lead(cluster, name);
     await ctl(cluster, 'put', name, 'value');
     await backup.copyOf(await logIn(cluster.member(name)));
   }
