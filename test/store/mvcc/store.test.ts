@@ -69,7 +69,7 @@ describe('a range', () => {
     });
   });
 
-  it('applies the limit before sorting without an explicit order, and after it with one', () => {
+  it('applies the limit after sorting, also without an explicit order', () => {
     const subject = filled('a', 'b', 'c');
     subject.apply((store) => store.applyPut(put('a', 'again')));
     // Ordered by mod revision: b 3, c 4, a 5.
@@ -77,6 +77,8 @@ describe('a range', () => {
     expect(keysOf(subject, { ...ALL, limit: 2, sortTarget: 3 })).toEqual(['b', 'c']);
     expect(keysOf(subject, { ...ALL, limit: 1, sortTarget: 3, sortOrder: 2 })).toEqual(['a']);
     expect(keysOf(subject, { ...ALL, limit: 1, sortOrder: 2 })).toEqual(['c']);
+    subject.apply((store) => store.applyPut(put('b', 'again')));
+    expect(keysOf(subject, { ...ALL, limit: 1, sortTarget: 3 })).toEqual(['c']);
   });
 
   it('filters with inclusive bounds, before the limit and without effect on the count', () => {

@@ -70,6 +70,16 @@ describe('KV.RangeStream', () => {
     },
   );
 
+  test.each(['version', 'create', 'mod', 'value'] as const)(
+    'cuts the ascending order by %s at the limit, if no order is given',
+    async (sortTarget) => {
+      for (const key of 'dcbaab') await client.put(`queue/${sortTarget}/${key}`, `${'dcba'.indexOf(key)}`);
+      const options = { prefix: true, sortTarget, limit: 1 };
+      const [chunk] = await chunksOf(`queue/${sortTarget}/`, options);
+      expect(`${chunk!.kvs[0]!.key}`.at(-1)).toBe(sortTarget === 'version' ? 'c' : 'd');
+    },
+  );
+
   test.each(['k', 'large'])('sorts the prefix %s, which has several chunks, as Range does', async (prefix) => {
     const options = { prefix: true, sortTarget: 'value' } as const;
     const chunks = await chunksOf(prefix, options);

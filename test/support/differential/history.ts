@@ -7,7 +7,7 @@ import type { RawClient } from '../clients/raw-client.js';
 import { sleep } from '../servers/member-process.js';
 import type { Answer } from './answers.js';
 import { answerOf, revisionOf, WatchStream } from './answers.js';
-import { knownDifference, LISTED } from './known.js';
+import { knownDifference, LISTED, withSortOrders } from './known.js';
 import { headerless, masked } from './masks.js';
 import type { Operation } from './operations.js';
 import { ROLE, resolve, STREAMS } from './operations.js';
@@ -147,7 +147,11 @@ export class History {
   }
 
   async #both(name: string, rpc: Method, bytes: Buffer, req: Json): Promise<void> {
-    const [keel, etcd] = await this.#ask((target) => answerOf(target, rpc, bytes));
+    const forEtcd = withSortOrders(name, req, bytes);
+    if (forEtcd !== bytes) this.#skip('limit without a sort order');
+    const [keel, etcd] = await this.#ask((target) =>
+      answerOf(target, rpc, target === this.#pair.etcd ? forEtcd : bytes),
+    );
     this.#compare(name, req, keel, etcd);
     if (name === 'KV/Compact' && etcd.code === 0) {
       this.#compact = Number(req.revision ?? 0);

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../clients/etcd-proto.js';
+import { encode, methodOf } from '../clients/etcd-proto.js';
 import { REPO_ROOT } from '../programs/binaries.js';
 import type { Answer } from './answers.js';
 
@@ -59,6 +60,23 @@ function withoutBareLeases(answer: Answer): string {
   return JSON.stringify(answer, (name, rows) =>
     name === 'kvs' ? rows.map((kv: Json) => (kv.value === undefined ? { ...kv, lease: undefined } : kv)) : rows,
   );
+}
+
+/**
+ * Returns the request to which etcd must respond as Keel does to `req`. Each range with a limit and a sort target, but no order, gets
+ * the ascending order. So this difference needs no rule that would excuse other responses too.
+ * @returns `bytes` itself if there is no such range
+ */
+export function withSortOrders(rpc: string, req: Json, bytes: Buffer): Buffer {
+  const lacksOrder = (range: Json) => Number(range.limit) > 0 && Boolean(range.sort_target) && !range.sort_order;
+  const encoded = (message: Json) => encode(methodOf(rpc).request, message);
+  // The field is appended, since the bytes may have been damaged on purpose.
+  if (rpc === 'KV/Range' && lacksOrder(req)) return Buffer.concat([bytes, encoded({ sort_order: 1 })]);
+  if (rpc !== 'KV/Txn') return bytes;
+  const text = JSON.stringify(req, (name, op) =>
+    name === 'request_range' && lacksOrder(op) ? { ...op, sort_order: 1 } : op,
+  );
+  return text === JSON.stringify(req) ? bytes : encoded(JSON.parse(text));
 }
 
 /** @returns the name of the line that lists this difference, or null */

@@ -23,14 +23,12 @@ export function keysAt(log: readonly LogRevision[], revision: number, key: strin
   return [...state.values()].sort((a, b) => orderOf(a.key, b.key));
 }
 
-/** Answers a range with all its options as etcd does, from the log alone. */
+/** Answers a range with all its options, from the log alone. */
 export function answerRange(log: readonly LogRevision[], currentRev: number, req: RangeRequest): RangeAnswer {
   const { limit, sortOrder, sortTarget, minModRevision, maxCreateRevision } = req;
   let kvs = keysAt(log, req.revision || currentRev, req.key, req.rangeEnd);
   const count = kvs.length;
   if (req.countOnly) return { kvs: [], count, more: false };
-  const hasFilter = minModRevision !== 0 || maxCreateRevision !== 0;
-  if (limit > 0 && sortOrder === SortOrder.NONE && !hasFilter) kvs = kvs.slice(0, limit + 1);
   kvs = kvs.filter(({ mod, create }) => mod >= minModRevision && create <= (maxCreateRevision || create));
   const field = SORT_FIELDS[sortTarget] ?? SORT_FIELDS[SortTarget.KEY];
   kvs.sort((a, b) => (sortOrder === SortOrder.DESCEND ? -1 : 1) * orderOf(a[field], b[field]));

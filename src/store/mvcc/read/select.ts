@@ -32,13 +32,10 @@ export function choosesByDetails(req: RangeRequest): boolean {
   return hasCreateFilter(req) || req.sortTarget === SortTarget.VERSION || req.sortTarget === SortTarget.CREATE;
 }
 
-/**
- * Returns the number of keys to look at. One key beyond the limit decides `more`. As in etcd, a request with a sort target but no sort
- * order sorts only these keys.
- */
+/** Returns the number of keys to look at. One key beyond the limit decides `more`. */
 export function fetchLimit(req: RangeRequest): number {
   if (req.countOnly) return 0;
-  const needsAll = req.limit <= 0 || hasFilter(req) || (req.sortOrder !== SortOrder.NONE && !isInKeyOrder(req));
+  const needsAll = req.limit <= 0 || hasFilter(req) || !isInKeyOrder(req);
   return needsAll ? Number.POSITIVE_INFINITY : req.limit + 1;
 }
 

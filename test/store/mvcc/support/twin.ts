@@ -327,8 +327,6 @@ function rangeOf(state: State, req: RangeRequest, revision: number): TwinRange {
   const all = select(state, req.key, req.rangeEnd);
   if (req.countOnly) return { revision, kvs: [], more: false, count: all.length };
   let kvs = all;
-  const filtered = req.maxModRevision || req.minModRevision || req.maxCreateRevision || req.minCreateRevision;
-  if (req.limit > 0 && req.sortOrder === 0 && !filtered) kvs = kvs.slice(0, req.limit + 1);
   if (req.maxModRevision) kvs = kvs.filter((kv) => kv.mod <= req.maxModRevision);
   if (req.minModRevision) kvs = kvs.filter((kv) => kv.mod >= req.minModRevision);
   if (req.maxCreateRevision) kvs = kvs.filter((kv) => kv.create <= req.maxCreateRevision);
