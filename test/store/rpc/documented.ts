@@ -161,7 +161,10 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   },
   'Lock/Lock': { errors: [NO_LEASE, 'mutex: session is expired'] },
   'Lock/Unlock': { errors: ['key is not provided'] },
-  'Election/Campaign': { errors: [NO_LEASE] },
+  'Election/Campaign': {
+    errors: [NO_LEASE, 'election: not leader'],
+    elsewhere: { 'election: not leader': 'test/store/rpc/waiter.test.ts' },
+  },
   'Election/Proclaim': { errors: ['"leader" field must be provided', 'election: not leader'] },
   'Election/Leader': { errors: ['election: no leader'] },
   'Election/Observe': { errors: [] },

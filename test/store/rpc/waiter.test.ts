@@ -1,5 +1,5 @@
-/** Lock and Campaign of clients that disconnect during the call. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+/** Lock and Campaign of clients that disconnect, or lose their key, during the call. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StreamRoute } from '../../../src/store/rpc/index.js';
 import { decodeJson, encode, methodOf, READABLE } from '../../support/clients/etcd-proto.js';
 import { H2Client } from '../../support/clients/h2-client.js';
@@ -65,4 +65,37 @@ test.each([
   await call(rpc, { name: other, lease: 2, ...more });
   const { kvs } = (await call('KV/Range', { key: `${other}/2` })) as { kvs: object[] };
   expect(kvs).toMatchObject([{ version: 1 }]);
+});
+
+let lastLease = 100;
+
+describe.each([
+  ['Lock/Lock', 'mutex: session is expired'],
+  ['Election/Campaign', 'election: not leader'],
+])('a waiting %s fails, and only the next in the queue wins,', (rpc, error) => {
+  test.each(['has ended', 'has ended, and a new lease of the same ID has queued again'])(
+    'if its lease %s',
+    async (how) => {
+      const name = `${rpc} ${how}`;
+      const [holder, loser, winner] = [++lastLease, ++lastLease, ++lastLease];
+      const enqueue = async (lease: number) => {
+        const { path, request } = methodOf(rpc);
+        await call('Lease/LeaseGrant', { ID: lease, TTL: 1000 });
+        const next = await follow(`${name}/${lease.toString(16)}`);
+        const ended = client.unary(path, encode(request, { name, lease }));
+        expect(await next()).toBe('PUT');
+        return { ended };
+      };
+      await (await enqueue(holder)).ended;
+      const lost = await enqueue(loser);
+      const won = await enqueue(winner);
+      await call('Lease/LeaseRevoke', { ID: loser });
+      const again = how === 'has ended' ? null : await enqueue(loser);
+      await call('Lease/LeaseRevoke', { ID: holder });
+      expect(await lost.ended).toMatchObject({ code: 2, message: error });
+      expect(await won.ended).toMatchObject({ code: 0 });
+      await call('Lease/LeaseRevoke', { ID: winner });
+      if (again !== null) expect(await again.ended).toMatchObject({ code: 0 });
+    },
+  );
 });

@@ -32,10 +32,7 @@ const NO_KEY = unknown('"leader" field must be provided');
 const NOT_LEADER = unknown('election: not leader');
 const NO_LEADER = unknown('election: no leader');
 
-/**
- * Puts the session's key with its value, and waits until no older key is left. As in etcd, the header has the revision of the
- * put, and an expiry of the lease during the wait goes unnoticed.
- */
+/** Puts the session's key with its value, and waits until no older key is left. As in etcd, the header has the revision of the put. */
 class CampaignCall extends Waiter<CampaignRequest> {
   #name = '';
   /** Key to delete if the client disconnects; null before the put. */
@@ -70,7 +67,7 @@ class CampaignCall extends Waiter<CampaignRequest> {
   }
 
   #wait(candidacy: LeaderKey, revision: number): void {
-    this.waitDeletes(this.#name, candidacy.rev - 1, () => {
+    this.waitForTurn(candidacy, NOT_LEADER, () => {
       const header = headerOf(this.member, revision);
       this.reply(CampaignResponse.encode({ header, leader: candidacy }));
     });

@@ -5,7 +5,6 @@ import type { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
 import { headerOf } from '../header.js';
 import { firstOp, getOp, KeyRequests, putOp, rowOf, sessionKey, unknown } from './keys-in-order.js';
-import type { QueueReader } from './queue-reader.js';
 import type { Route, StreamContext } from './route.js';
 import { stream, unary } from './route.js';
 import { Waiter } from './waiter.js';
@@ -17,6 +16,7 @@ export const lockRoutes: Route[] = [
 ];
 
 const NOTHING = Buffer.alloc(0);
+const EXPIRED = unknown('mutex: session is expired');
 
 /** Puts the session's key, or finds it, and waits until no older key is left. */
 class LockCall extends Waiter<LockRequest> {
@@ -40,15 +40,8 @@ class LockCall extends Waiter<LockRequest> {
       const owner = rowOf(result, 1);
       if (owner === null || owner.createRevision === createRevision) return this.#locked(key, result.revision);
       this.#key = key;
-      this.waitDeletes(this.#name, createRevision - 1, (queue) => this.#verify(queue));
-    });
-  }
-
-  /** Checks that the key still exists: the lease may have expired during the wait. */
-  #verify(queue: QueueReader): void {
-    queue.get(this.#key, (revision, kv) => {
-      if (kv === null) this.end(unknown('mutex: session is expired'));
-      else this.#locked(this.#key, revision);
+      const place = { name: this.#name, key, rev: createRevision };
+      this.waitForTurn(place, EXPIRED, (revision) => this.#locked(key, revision));
     });
   }
 

@@ -1,4 +1,4 @@
-import type { Codec, RequestOp } from '../../../base/wire/index.js';
+import type { Codec, LeaderKey, RequestOp } from '../../../base/wire/index.js';
 import { decodeEventField, EventType, WireError } from '../../../base/wire/index.js';
 import type { TxnResult } from '../../mvcc/index.js';
 import type { MemberApi, ServerError } from '../../server/index.js';
@@ -9,6 +9,9 @@ import { NO_MESSAGE, OK, SERVER_STATUS, statusOf, undecodable } from '../errors.
 import { createdAt, KeyRequests, unknown } from './keys-in-order.js';
 import { QueueReader } from './queue-reader.js';
 import type { StreamContext } from './route.js';
+
+/** A session's key in the queue `name`, with the revision of its creation. */
+type Place = Pick<LeaderKey, 'name' | 'key' | 'rev'>;
 
 /**
  * Unary call that may wait long for its response: Lock and Campaign. The transport treats it as a stream, since only streams
@@ -94,20 +97,26 @@ export abstract class Waiter<Req> implements StreamHandlers {
   }
 
   /**
-   * Waits until all keys below `name` created up to `createRevisionMax` are deleted. Watches only the newest of these keys, so that a
+   * Waits until all keys that are older than the session's are deleted. Watches only the newest of these keys, so that a
    * deletion wakes one waiter instead of all. If the client has disconnected, deletes the session's own key, unless that key is first in
    * the queue: the session may be retrying its call.
+   * @param lost ends the call if the key has been deleted meanwhile, as at the end of its lease. A key that was created again is further
+   * back in the queue, and belongs to another call.
+   * @param won receives a revision at which the key was the oldest
    */
-  protected waitDeletes(name: string, createRevisionMax: number, next: (queue: QueueReader) => void): void {
+  protected waitForTurn({ name, key, rev }: Place, lost: Status, won: (revision: number) => void): void {
+    const createRevisionMax = rev - 1;
     if (this.over) return this.#leaveUnlessFirst(name, createRevisionMax);
     const queue = new QueueReader(this.call, this.#context, name, {
       failed: (status) => this.failed(status),
       lostAccess: (err) => this.#endWithoutAccess(err),
     });
     this.#queue = queue;
+    const verify = (): void =>
+      queue.get(key, (revision, kv) => (kv?.createRevision === rev ? won(revision) : this.end(lost)));
     const wait = (): void =>
       queue.lastBefore(createRevisionMax, (revision, kv) => {
-        if (kv === null) return next(queue);
+        if (kv === null) return verify();
         queue.watch({ key: kv.key, rangeEnd: '' }, revision, (part, leave) => {
           if (part.events.some((event) => decodeEventField(event).type === EventType.DELETE)) leave(wait);
           else if (part.canceled) leave(() => this.failed(unknown(SERVER_STATUS.ERR_COMPACTED.message)));
