@@ -191,7 +191,7 @@ export function timedOut(signal: AbortSignal | undefined, subject: string): Keel
   return new KeelError('ERR_CANCELED', message, { grpcCode: GrpcCode.CANCELLED, cause: signal?.reason });
 }
 
-/** Refuses a write before it is proposed, but is also the answer to the write that filled the database and was applied. */
+/** Refuses a write. But etcd, and Keel up to 0.12.0, also respond with it to the writes that filled the database and were applied. */
 const NO_SPACE = 'etcdserver: mvcc: database space exceeded';
 
 /** Statuses after which a request may have been executed. */

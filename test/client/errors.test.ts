@@ -4,7 +4,7 @@ import { KeelError } from '../../src/client/errors.js';
 
 describe('a failed write tells whether it may have been applied', () => {
   it.each([
-    // The write that fills the database is applied, and answered with this.
+    // etcd applies the write that fills the database, and responds with this.
     [GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded', true],
     [GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: too many requests', false],
     [GrpcCode.UNAVAILABLE, 'etcdserver: request timed out', true],

@@ -229,7 +229,7 @@ export interface CallContext {
 export interface Completion<T> {
   ok: (value: T) => void;
   fail(err: ServerError): void;
-  /** Called once a write has taken effect. Its response may still be an error, if the quota is exceeded or its rows cannot be read. */
+  /** Called once a write has taken effect. Its response may still be an error, if its rows cannot be read. */
   applied?: (value: T) => void;
 }
 

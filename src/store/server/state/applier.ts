@@ -218,7 +218,7 @@ export class Applier {
         const refused = this.#refused(kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#responseWithinQuota(fits, outcomeOf(mvcc.applyPut(put, pending !== undefined)), pending);
+        return this.#noteExcess(fits, outcomeOf(mvcc.applyPut(put, pending !== undefined)));
       },
       [InternalKind.DELETE_RANGE]: ({ kind, body }, pending) =>
         this.#refused(kind, 0) ??
@@ -233,17 +233,17 @@ export class Applier {
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
         return this.#whenDone(mvcc.beginTxn(txn, pending !== undefined), (result) =>
-          this.#responseWithinQuota(fits, outcomeOf(result), pending),
+          this.#noteExcess(fits, outcomeOf(result)),
         );
       },
       [InternalKind.COMPACTION]: ({ kind, body }, pending) => this.#refused(kind, 0) ?? this.#compact(body, pending),
-      [InternalKind.LEASE_GRANT]: ({ kind, body }, pending) => {
+      [InternalKind.LEASE_GRANT]: ({ kind, body }) => {
         const refused = this.#refused(kind, GRANT_COST);
         if (refused !== null) return refused;
         const fits = this.#quota.has(GRANT_COST);
         const { id, ttl } = LeaseGrantRequest.decode(body);
         const granted = lessor.grant(id, ttl);
-        return this.#responseWithinQuota(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted, pending);
+        return this.#noteExcess(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted);
       },
       [InternalKind.LEASE_REVOKE]: ({ kind, body }, pending) => {
         const refused = this.#refused(kind, 0);
@@ -289,19 +289,10 @@ export class Applier {
     return alarmRefusal(this.#state.alarms, kind, cost);
   }
 
-  /**
-   * Returns the response to an applied write. Above the quota the write still takes effect, but its client gets an error with the
-   * alarm, as in etcd, unless the quota tolerates the excess.
-   */
-  #responseWithinQuota<T>(
-    fits: boolean,
-    outcome: NoInfer<T> | ServerError,
-    pending: PendingProposal<T> | undefined,
-  ): Outcome<T> {
-    if (fits || outcome instanceof ServerError || this.#quota.tolerateExcess()) return outcome;
-    pending?.done.applied?.(outcome);
-    this.#quota.exceeded(pending?.done ?? null);
-    return LATER;
+  /** Tells the quota of a write that has taken effect although it did not fit. Its client gets success, since an error invites a retry. */
+  #noteExcess<T>(fits: boolean, outcome: T | ServerError): T | ServerError {
+    if (!fits && !(outcome instanceof ServerError)) this.#quota.appliedAbove();
+    return outcome;
   }
 
   #compact(body: Buffer, pending: PendingProposal<{ revision: number }> | undefined): Outcome<{ revision: number }> {

@@ -45,12 +45,12 @@ export interface QuotaView {
 
 /**
  * Quota of this member's database. Members differ in size, since each compacts at its own pace, so the quota decides only
- * the response to a client and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
+ * whether to propose a write and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
  */
 export class Quota {
   /** The quota in bytes, or Infinity if there is none. */
   readonly limit: number;
-  /** Whether a write was tolerated above the quota. The early compactor resets it. */
+  /** Whether the early compactor has yet to judge a write that was applied above the quota. It resets this. */
   wasExceeded = false;
   readonly #view: QuotaView;
   readonly #alarms: Alarms;
@@ -88,12 +88,12 @@ export class Quota {
   }
 
   /**
-   * Decides whether a write that was applied above the quota succeeds. With --adaptive-compaction it does: its member had room for it, but
-   * cannot count the writes in flight at other members, or know how far they have compacted.
+   * Raises NOSPACE after a write was applied above the quota. With --adaptive-compaction the early compactor decides instead: the write's
+   * member had room for it, but cannot count the writes in flight at other members, or know how far they have compacted.
    */
-  tolerateExcess(): boolean {
-    this.wasExceeded = this.#view.compactsEarly === true;
-    return this.wasExceeded;
+  appliedAbove(): void {
+    if (this.#view.compactsEarly) this.wasExceeded = true;
+    else this.exceeded(null);
   }
 
   /** Raises NOSPACE unless it is raised already, and then fails `done`. */
