@@ -29,6 +29,15 @@ export interface CheckpointHeader {
   readonly bytes: number;
 }
 
+interface StoredHeader extends CheckpointHeader {
+  readonly format: number;
+  /**
+   * Whether the keys' leases can be trusted. Up to 0.11.0, a checkpoint could have those from before a snapshot, and 0.12.0 copied them
+   * into its own checkpoints. Neither writes this field, and both ignore it.
+   */
+  readonly hasSoundLeases?: true;
+}
+
 export function checkpointPath(dir: string, store: string): string {
   return `${dir}/index-${store}`;
 }
@@ -47,17 +56,27 @@ export function frameHead(length: number, crc: number): Buffer {
 
 export function headerBytes(header: CheckpointHeader): Buffer {
   const { store, applied, term, revision, compacted, bytes } = header;
-  const json = JSON.stringify({ format: FORMAT, store, applied, term, revision, compacted, bytes });
+  const stored: StoredHeader = {
+    format: FORMAT,
+    hasSoundLeases: true,
+    store,
+    applied,
+    term,
+    revision,
+    compacted,
+    bytes,
+  };
+  const json = JSON.stringify(stored);
   return Buffer.from(`${json} ${crc32c(Buffer.from(json, 'latin1')).toString(16).padStart(8, '0')}\n`, 'latin1');
 }
 
-function readHeader(disk: Disk, path: string): CheckpointHeader | null {
+function readHeader(disk: Disk, path: string): StoredHeader | null {
   const text = disk.read(path, 0, BLOCKS_AT).toString('latin1');
   const match = /^(\{.*\}) ([0-9a-f]{8})\n/.exec(text);
   if (match === null) return null;
   const json = match[1] as string;
   if (crc32c(Buffer.from(json, 'latin1')).toString(16).padStart(8, '0') !== match[2]) return null;
-  const header = JSON.parse(json) as CheckpointHeader & { format: number };
+  const header = JSON.parse(json) as StoredHeader;
   return header.format === FORMAT ? header : null;
 }
 
@@ -90,6 +109,7 @@ export function findCheckpoint(
     if (disk.size(path) < 0) return null;
     const header = readHeader(disk, path);
     if (header === null) refuse('its header is damaged');
+    else if (!header.hasSoundLeases) refuse('an earlier release has written it, so it may give keys the wrong leases');
     else if (header.store !== store) refuse('it belongs to another store');
     else if (header.applied > applied.index || header.term > applied.term) refuse('it is ahead of the store');
     else if (disk.size(path) < BLOCKS_AT + header.bytes) refuse('it is truncated');

@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../../../src/base/util/bytes/crc32c.js';
 import { encodeKeyValue } from '../../../../src/base/wire/key-value.js';
 import { Compactor } from '../../../../src/store/mvcc/compactor.js';
 import { encodeRevision } from '../../../../src/store/mvcc/index.js';
 import type { Loaded } from '../../../../src/store/mvcc/load.js';
 import { loadKeyspace } from '../../../../src/store/mvcc/load.js';
-import { findCheckpoint } from '../../../../src/store/server/maintenance/checkpoint-file.js';
+import { BLOCKS_AT, checkpointPath, findCheckpoint } from '../../../../src/store/server/maintenance/checkpoint-file.js';
 import type { RestoreOptions } from '../../../../src/store/server/start/restore.js';
 import { restoreMember } from '../../../../src/store/server/start/restore.js';
 import { check } from '../../../support/vitest/fc.js';
@@ -25,7 +26,7 @@ function restore(host: Host, buckets: Buckets, more: Partial<RestoreOptions> = {
 }
 
 /** Cuts the power, loads the store as a start does, and finishes its compaction. */
-function start(host: Host) {
+function start(host: Host, { mayRefuse = false } = {}) {
   host.restart();
   const store = host.openStore();
   const checkpoint = findCheckpoint(host.env, STORE_DIR, 'db-1', {
@@ -37,7 +38,7 @@ function start(host: Host) {
   const compactor = new Compactor(space, 1000);
   while (compactor.step(() => true));
   host.wait((cb) => store.flush(cb));
-  expect(host.logged('the index checkpoint is not used')).toEqual([]);
+  if (!mayRefuse) expect(host.logged('the index checkpoint is not used')).toEqual([]);
   const keys = KEYS.map((key) => {
     const entry = space.index.get(key);
     return Array.from({ length: 16 }, (_, revision) => {
@@ -91,5 +92,31 @@ describe('a restore whose checkpoint cannot be synced', () => {
     expect(() => restore(host, buckets, ALWAYS)).toThrow('EIO');
     expect(host.disk.isDirectory(STORE_DIR)).toBe(false);
     expect(start(restore(host, buckets, ALWAYS)).rowsRead).toBe(0);
+  });
+});
+
+describe('a checkpoint that 0.12.0 or an earlier release has written', () => {
+  const path = checkpointPath(STORE_DIR, 'db-1');
+
+  function storeWithLease(lease: bigint): Host {
+    const kv = { key: 'a', createRevision: 2, modRevision: 2, version: 1, lease, value: Buffer.alloc(0) };
+    return restore(new Host(), { key: [[revisionKey(2), Buffer.from(encodeKeyValue(kv))]] }, ALWAYS);
+  }
+
+  const headerOf = (host: Host) => JSON.parse(/^\{.*\}/.exec(host.read(path)!)![0]);
+
+  test('gives no key a wrong lease, since the index is built from the rows', () => {
+    const [host, other] = [storeWithLease(1n), storeWithLease(2n)];
+    const { store, applied, term, revision, compacted, bytes } = headerOf(other);
+    const json = JSON.stringify({ format: 2, store, applied, term, revision, compacted, bytes });
+    const header = Buffer.alloc(BLOCKS_AT);
+    header.write(`${json} ${crc32c(Buffer.from(json)).toString(16).padStart(8, '0')}\n`);
+    host.write(path, Buffer.concat([header, other.disk.read(path, BLOCKS_AT, bytes)]));
+    expect(start(host, { mayRefuse: true }).state.attachments).toEqual(new Map([['a', 1n]]));
+    expect(host.read(path)).toBeNull();
+  });
+
+  test('has the same format as a new one, so that 0.12.0 can use that after going back', () => {
+    expect(headerOf(storeWithLease(1n)).format).toBe(2);
   });
 });
