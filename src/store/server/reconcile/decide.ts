@@ -19,6 +19,9 @@ interface Comparison {
   readonly moved: readonly { readonly member: MemberFacts; readonly peerUrls: readonly string[] }[];
 }
 
+/** Longest time that a ConfigMap takes to reach a running pod, ms. */
+const LIST_DELAY_MS = 120_000;
+
 const NO_QUORUM = wait(
   'no-quorum',
   'most voters are disconnected; go back to the previous list, and start its members',
@@ -218,20 +221,23 @@ export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
  * `isNeeded` for a pod of a StatefulSet. An update that also shrinks the set deletes the pods that leave together with the last one that
  * stays, and none of them gets the new list. So a pod that is sure to return exits, and the others keep the quorum for it.
  * @param restarted the members that have started since this one was told to stop, and whose lists are therefore current
+ * @param waitedMs the time since this member was told to stop
  */
-export function isPodNeeded({ members, ownId }: Facts, restarted: readonly MemberFacts[]): boolean {
+export function isPodNeeded({ members, ownId }: Facts, restarted: readonly MemberFacts[], waitedMs: number): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const own = voters.find(({ id }) => id === ownId);
   if (own === undefined) return isNeeded({ members });
-  // Two voters have no quorum while one of them restarts, however long it waits.
-  if (voters.every(({ name }) => name >= own.name)) return voters.length > 2 && isNeeded({ members });
   const isAwaited = voters.filter(serves).some((voter) => {
     const names = namesIn(voter.report?.list?.key ?? '');
-    // A cluster shrinks to two members only once both serve.
-    const shrinksToTwo = names.length === 2 && voters.length > 2;
-    return names.includes(own.name) && (shrinksToTwo || restarted.includes(voter));
+    // Nobody is removed until most listed voters serve, so the removals may be waiting for this pod's return. With a list of two they
+    // always are. A longer list is trusted only once a newer one would have arrived.
+    const holdsUpRemovals = names.length < voters.length && (names.length === 2 || waitedMs >= LIST_DELAY_MS);
+    return names.includes(own.name) && (holdsUpRemovals || restarted.includes(voter));
   });
-  return !isAwaited && !hasQuorumThatStays(members);
+  if (isAwaited) return false;
+  // Two voters have no quorum while one of them restarts, however long it waits.
+  if (voters.every(({ name }) => name >= own.name)) return voters.length > 2 && isNeeded({ members });
+  return !hasQuorumThatStays(members);
 }
 
 function hasQuorumThatStays(members: readonly MemberFacts[]): boolean {

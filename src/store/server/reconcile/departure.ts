@@ -32,11 +32,11 @@ function* keepVoting(parts: DepartureParts): Task<void> {
   const known = inspector.facts().members.flatMap(({ id }) => hub.incarnationsOf(id));
   // Set this before asking the peers. If two members stop together, at least one of them then learns of the other.
   inspector.isStopping = true;
-  const until = env.clock.now() + VOTING_MS;
-  for (let polls = 0; env.clock.now() < until; polls++) {
+  const since = env.clock.now();
+  for (let polls = 0; env.clock.now() < since + VOTING_MS; polls++) {
     const facts = yield* inspector.ask();
     const restarted = facts.members.filter(({ id }) => hub.incarnationsOf(id).some((one) => !known.includes(one)));
-    const mustStay = isPod ? isPodNeeded(facts, restarted) : isNeeded(facts);
+    const mustStay = isPod ? isPodNeeded(facts, restarted, env.clock.now() - since) : isNeeded(facts);
     // If this member was removed, wait for `Removal` to end it. That must happen while the data directory is still locked.
     if (removal.isKnown ? removal.isOver : !mustStay) return;
     if (polls === 1 && !removal.isKnown) {

@@ -40,6 +40,58 @@ test('deleted pods exit as soon as the first one is back with a list that names 
   expect(running()).toEqual(['m1']);
 });
 
+/** Deletes these pods at one instant. They get no new list. */
+function deletePods(names: readonly string[]): void {
+  harness.fleet.run(listOf([...harness.fleet.wanted.keys()].filter((name) => !names.includes(name))));
+}
+
+/** Waits until a deleted pod has exited, and until its replacement serves with this list. */
+function replacePod(name: string, list: List, exitsWithinMs: number): void {
+  const node = harness.cluster.node(name);
+  harness.cluster.run(exitsWithinMs, () => !node.up);
+  expect(running()).not.toContain(name);
+  giveFile(node, list);
+  harness.fleet.run(listOf([...harness.fleet.wanted.keys(), name]));
+  harness.until(`${name} serves`, () => node.ready);
+}
+
+test.each([3, 4, 5])('%i pods shrink to two, although the first is deleted before it gets the list', (size) => {
+  set.update({ size, hasTls: false, image: 0 });
+  deletePods(['m2']);
+  harness.until('m2 exits', () => !running().includes('m2'));
+  deletePods(NAMES.slice(2));
+  replacePod('m2', first(2), 0);
+  deletePods(['m1']);
+  replacePod('m1', first(2), 10_000);
+  harness.reach(first(2));
+});
+
+test('five pods shrink to three and keep their quorum, although one that stays is down while another is replaced', () => {
+  set.update({ size: 5, hasTls: false, image: 0 });
+  const [down, serving] = harness.nodes as [SimNode, SimNode];
+  down.crash('process');
+  harness.wait(3000);
+  giveFile(serving, first(3));
+  deletePods(['m3', 'm4', 'm5']);
+  replacePod('m3', first(3), 130_000);
+  harness.wait(20_000);
+  expect(running()).toEqual(['m2', 'm3']);
+  harness.write(1);
+});
+
+test('deleted pods do not trust the list of a running pod while a shorter one may be on its way', () => {
+  set.update({ size: 5, hasTls: false, image: 0 });
+  const stays = harness.cluster.node('m1');
+  giveFile(stays, first(3));
+  deletePods(NAMES.slice(1));
+  harness.wait(115_000);
+  expect(running()).toEqual(NAMES);
+  giveFile(stays, first(1));
+  harness.wait(20_000);
+  expect(running()).toEqual(['m1']);
+  harness.write(1);
+});
+
 test.each([true, false])(
   'deleted pods with TLS serve a peer without it only if it has the right proof (%s)',
   (hasProof) => {
