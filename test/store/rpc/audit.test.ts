@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import {
@@ -19,6 +19,7 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import type { JsonGateway } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
+import { MvccStore } from '../../../src/store/mvcc/store.js';
 import { RawClient } from '../../support/clients/raw-client.js';
 import { compared, del, deleteOp, put, range, rangeOp, txn, txnOp } from '../auth/support/story.js';
 import type { TestMember } from './support/member.js';
@@ -177,18 +178,16 @@ test('the lines of a lock name its key, and say whether the unlock has deleted i
   ]);
 });
 
-test('a write that stands above the quota has its result beside the error', async () => {
-  const other = join(dir, 'quota.log');
-  const full = await startTestMember({ quotaBackendBytes: 200_000 }, { auditLogPath: other });
-  // Both fit when they are proposed, and only the first when they are applied.
-  const client = new KeelClient({ endpoints: 'local', dialer: full.keel.dialer });
-  await Promise.allSettled(['a', 'b'].map((key) => client.put(key, Buffer.alloc(120_000))));
+test('a write whose response does not fit the memory has its result beside the error', async () => {
+  const other = join(dir, 'no-memory.log');
+  const small = await startTestMember({}, { auditLogPath: other });
+  const client = new KeelClient({ endpoints: 'local', dialer: small.keel.dialer });
+  await client.put('a', '');
+  vi.spyOn(MvccStore.prototype, 'readResponseRows').mockImplementationOnce((_, cb) => cb(null, 'no-memory'));
+  await expect(client.delete('a', { prefix: true, prevKv: true })).rejects.toThrow('the write was applied');
   await client.close();
-  await full.stop();
-  expect(linesNow(other).filter(({ rpc }) => rpc === 'KV.Put')).toMatchObject([
-    { key: 'a', code: 0, result: { revision: 2 } },
-    { key: 'b', code: 8, result: { revision: 3 } },
-  ]);
+  await small.stop();
+  expect(linesNow(other).at(-1)).toMatchObject({ key: 'a', code: 8, result: { revision: 3, deleted: 1 } });
 });
 
 test('a member whose audit log cannot be opened does not start', async () => {
