@@ -216,6 +216,12 @@ export function isValidRange(key: string, rangeEnd: string): boolean {
   return key !== '' && (rangeEnd === '' || rangeEnd === '\0' || key < rangeEnd);
 }
 
+/** Whether a grant takes access from a permission that it replaces. */
+export function narrows(granted: Permission, held: Permission): boolean {
+  const replaces = granted.key === held.key && granted.rangeEnd === held.rangeEnd;
+  return replaces && granted.permType !== PermissionType.READWRITE && granted.permType !== held.permType;
+}
+
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 /** Decodes a password hash from a log entry. Returns null if the text is not base64. */

@@ -1,4 +1,4 @@
-export { type CheckRefusal, checkDeleteRange, checkPut, checkRange } from './check-range.js';
+export { type CheckRefusal, checkDeleteRange, checkPut, checkRange, refuseRevision } from './check-range.js';
 export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
 export { FINISHED_COMPACT } from './compactor.js';
 export type { HistorySizes } from './history-sizes.js';

@@ -350,6 +350,13 @@ export class MvccStore {
     return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn({ needsResponse }), path)));
   }
 
+  /** Returns why `beginTxn` would refuse a transaction now. Null also if that cannot be told in this turn. */
+  refusalOf(req: TxnRequest): WriteRefusal | null {
+    if (this.#closed || this.#waitingReads !== null) return null;
+    const path = choosePath(this.#space, req, { keys: this.#options.txnSliceKeys }).next();
+    return path.done === true ? refusePath(this.#space, this.#leases, path.value) : null;
+  }
+
   *#inSlices(txn: WriteTxn, req: TxnRequest): Slices<TxnResult | WriteRefusal> {
     const path = yield* choosePath(this.#space, req, this.#turn);
     return refusePath(this.#space, this.#leases, path) ?? this.#counted(req, yield* execute(txn, path, this.#turn));

@@ -137,11 +137,6 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     code: Code.INVALID_ARGUMENT,
     message: 'keel: the permission has an unknown type; use READ (0), WRITE (1) or READWRITE (2)',
   },
-  ERR_NARROWING_GRANT: {
-    code: Code.FAILED_PRECONDITION,
-    message:
-      'keel: an etcd member may keep the access that this grant takes away; revoke the permission first, then grant it',
-  },
 
   ERR_DOWNGRADE_VERSION_FORMAT: etcd(Code.INVALID_ARGUMENT, 'wrong downgrade target version format'),
   ERR_DOWNGRADE_TARGET: etcd(Code.INVALID_ARGUMENT, 'invalid downgrade target version'),

@@ -11,7 +11,7 @@ import { RawClient } from '../../support/clients/raw-client.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { perm, put, READ, range, WRITE } from './support/story.js';
+import { perm, put, READ, READWRITE, range, WRITE } from './support/story.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-auth-'));
 const open: (() => Promise<void> | void)[] = [];
@@ -95,6 +95,21 @@ describe('an open watch after its user lost the permission', () => {
       tap.close();
     }
   });
+});
+
+it('keeps an open watch without a gap while its permission goes from readwrite to read', async () => {
+  const { caller } = await start();
+  const grant = (type: number) =>
+    caller.ask(Auth.RoleGrantPermission, { name: 'reader', perm: perm(type, 'a', 'c') }, 'root');
+  await grant(READWRITE);
+  const tap = caller.stream(Watch.Watch, 'alice');
+  tap.send(watch('a'));
+  expect(await tap.next()).toMatchObject({ created: true, canceled: false });
+  expect(await grant(READ)).toMatchObject({ ok: true });
+  expect(await caller.ask(KV.Put, put('a'), 'alice')).toMatchObject({ text: '7 etcdserver: permission denied' });
+  await caller.ask(KV.Put, put('a'), 'root');
+  expect((await tap.next())?.events.length).toBe(1);
+  tap.close();
 });
 
 describe('JSON Web Tokens', () => {

@@ -54,15 +54,15 @@ export const NOTES = [
   'log.damaged',
   'state.differs',
   'state.diverged',
-  'etcd.members',
   'backup.doubt',
   'wal.path',
   'wal.identity',
   'wal.replacing',
   'volume.id',
   'founders',
-  // Only releases up to 0.12.0 write this note.
+  // Only releases up to 0.12.0 write these two notes.
   'founded',
+  'etcd.members',
   'root.hash',
   'restored',
   'source',

@@ -11,7 +11,6 @@ import type { ServerError } from '../errors.js';
 import type { Dispute, DisputedState } from '../state/disputed-entries.js';
 import { agrees, disputeOf } from '../state/disputed-entries.js';
 import type { Membership } from '../state/membership.js';
-import { EtcdMembers } from './etcd-members.js';
 
 export interface AgreementParts extends DisputedState {
   readonly env: Env;
@@ -20,6 +19,8 @@ export interface AgreementParts extends DisputedState {
   readonly hub: PeerHub;
   readonly membership: Membership;
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
+  /** Makes this member compare its state with those of the other Keel members. */
+  readonly compareSoon: () => void;
 }
 
 /** A disputed entry, and the peers that are not yet known to agree. */
@@ -29,6 +30,8 @@ interface DisputedEntry {
   /** The entry is older than this member, so that a peer may have applied it as an older version. */
   readonly isOld: boolean;
   peers: readonly bigint[];
+  /** The time before which a peer is not asked again; ms, monotonic. */
+  readonly nextAsk: Map<bigint, number>;
 }
 
 /** A further learner, which this member has accepted or refused by its own --max-learners. */
@@ -45,6 +48,13 @@ const ASK_MS = 500;
 /** Once this many of a peer's member lists have lacked a learner, the peer is taken to have refused the learner, not to be lagging. */
 const MISSES_MAX = 10;
 
+/** The requests that can be disputed without an alarm. */
+const SCREENED: ReadonlySet<number> = new Set([
+  InternalKind.TXN,
+  InternalKind.AUTH_ROLE_GRANT_PERMISSION,
+  InternalKind.ALARM,
+]);
+
 const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-learners', agreedSince: ['3.6.0'] };
 
 /**
@@ -55,7 +65,6 @@ export class Agreement {
   /** The kinds of disputed entries that the member of `keel try` has met. That member serves no client, so it keeps running. */
   readonly met = new Set<Dispute>();
   readonly #parts: AgreementParts;
-  readonly #etcdMembers: EtcdMembers;
   readonly #doubts = new Map<Dispute, DisputedEntry>();
   #judged: LearnerVerdict[] = [];
   #nextAsk = 0;
@@ -63,39 +72,33 @@ export class Agreement {
 
   constructor(parts: AgreementParts) {
     this.#parts = parts;
-    this.#etcdMembers = new EtcdMembers(parts);
   }
 
   /** Whether `refusalOf` may refuse a request of this kind now. Cheap. */
   screens(kind: number): boolean {
-    const { auth, alarms } = this.#parts;
-    if (alarms.noSpace || alarms.corrupt) return true;
-    if (kind === InternalKind.TXN) return auth.enabled || this.#hasEtcd;
-    return kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION || kind === InternalKind.ALARM;
-  }
-
-  /** Returns the error for a client's request that must stay out of the log, where an etcd would apply it. */
-  refusalOf(request: InternalRequest): ServerError | null {
-    const disputed = disputeOf(this.#parts, request, this.#hasEtcd);
-    if (disputed === null || (disputed.isApplied === true && !this.#etcdMembers.exist)) return null;
-    return disputed.refusal;
+    const { alarms } = this.#parts;
+    return SCREENED.has(kind) || alarms.noSpace || alarms.corrupt;
   }
 
   /**
-   * Judges an entry on the state before it: call this before the entry is applied, or after it was rejected.
-   * @throws Error if an etcd among the peers may have applied it differently
+   * Returns the error for a client's request that must stay out of the log, where an etcd would apply it. Beside an etcd that includes a
+   * failing read in the branch not taken, since another write could change the branch, and this member would then stop.
    */
+  refusalOf(request: InternalRequest): ServerError | null {
+    return disputeOf(this.#parts, request, this.#hasEtcd)?.refusal ?? null;
+  }
+
+  /** Judges an entry on the state before it: call this before the entry is applied, or after it was rejected. */
   check(request: InternalRequest, index: number): void {
     const dispute = disputeOf(this.#parts, request, true)?.dispute;
     if (dispute === undefined) return;
-    if (this.#parts.config.trial) this.met.add(dispute);
-    else this.#doubt(dispute, index, request.id);
+    if (this.#parts.config.trial) return void this.met.add(dispute);
+    // A peer that is a Keel now may have applied the entry as an etcd.
+    this.#parts.compareSoon();
+    this.#doubt(dispute, index, request.id);
   }
 
-  /**
-   * Called for a learner whose entry names no limit: the leader has judged it by a flag that this member cannot see.
-   * @throws Error if an etcd among the peers has refused it
-   */
+  /** Called for a learner whose entry names no limit: the leader has judged it by a flag that this member cannot see. */
   judgedLearner(id: bigint, index: number, isAccepted: boolean): void {
     if (isAccepted) this.#doubt(SECOND_LEARNER, index, 0n);
     this.#judged.push({ id, index, isAccepted, misses: 0 });
@@ -110,45 +113,60 @@ export class Agreement {
       .filter((id) => !(dispute.proposerAgrees === true && isProposer(id)));
     // A second learner never counts as old, since the list of members shows whether the peers accepted it.
     const isOld = membership.get(raft.id) === undefined && dispute !== SECOND_LEARNER;
-    const doubt = { dispute, index, isOld, peers };
+    const doubt = { dispute, index, isOld, peers, nextAsk: new Map() };
     this.#doubts.set(dispute, doubt);
-    const err = this.#settle(doubt);
-    if (err !== null) throw err;
+    this.#settle(doubt);
   }
 
   /**
-   * Checks a disputed entry against the peers' versions, and keeps it until all of them are known. After a start, entries are applied
-   * before any peer is connected.
+   * Checks a disputed entry against the peers' versions, and keeps it until each peer agrees, is a Keel, or has been removed. After a start,
+   * entries are applied before any peer is connected.
    */
-  #settle(doubt: DisputedEntry): Error | null {
+  #settle(doubt: DisputedEntry): void {
     const { hub, membership } = this.#parts;
-    const { dispute, index, isOld } = doubt;
-    for (const id of doubt.peers) {
-      const version = hub.versionOf(id);
-      if (!hub.runsEtcd(id) || version === null || (!isOld && agrees(dispute, version))) continue;
+    doubt.peers = doubt.peers.filter((id) => {
+      if (hub.versionOf(id) === null) return hub.runsEtcd(id) || (membership.get(id)?.name ?? '') !== '';
+      return this.#disagrees(doubt, id);
+    });
+    if (doubt.peers.length === 0) this.#doubts.delete(doubt.dispute);
+    for (const id of doubt.peers) if (this.#disagrees(doubt, id)) this.#stopIfPresent(doubt, id);
+  }
+
+  /** Whether a peer, at its last connection, was an etcd that may apply the entry differently. */
+  #disagrees({ dispute, isOld }: DisputedEntry, id: bigint): boolean {
+    const { hub } = this.#parts;
+    const version = hub.versionOf(id);
+    return hub.runsEtcd(id) && version !== null && (isOld || !agrees(dispute, version));
+  }
+
+  /**
+   * Stops this member if an etcd responds now, with its link still open. A link alone proves nothing: after a pause, this member may apply
+   * entries before it notices that the etcd has ended, and that a Keel has taken its place.
+   */
+  #stopIfPresent(doubt: DisputedEntry, id: bigint): void {
+    const { env, hub, config } = this.#parts;
+    const { dispute, index, nextAsk } = doubt;
+    if (hub.activeSince(id) < 0 || env.clock.now() < (nextAsk.get(id) ?? 0)) return;
+    nextAsk.set(id, Number.POSITIVE_INFINITY);
+    hub.request(id, 'members', {}, 5 * config.electionMs, (err) => {
+      nextAsk.set(id, env.clock.now() + ASK_MS);
+      if (err !== null || hub.activeSince(id) < 0 || !this.#disagrees(doubt, id)) return;
+      const version = hub.versionOf(id) as string;
       const which = dispute.agreedSince.length === 0 ? 'etcd' : `etcd before ${dispute.agreedSince.join(', ')}`;
       const peer = `member ${hex(id)} is etcd ${version}${agrees(dispute, version) ? ', and may have been older' : ''}`;
-      return this.#differs(
-        `entry ${index} is ${dispute.what}; ${which} applies it otherwise than Keel, and ${peer}`,
+      const reason = `entry ${index} is ${dispute.what}; ${which} applies it otherwise than Keel, and ${peer}`;
+      const then =
         dispute === SECOND_LEARNER
           ? 'add it again with --max-learners=1'
-          : 'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot',
-      );
-    }
-    const mayHaveApplied = (id: bigint): boolean => hub.runsEtcd(id) || (membership.get(id)?.name ?? '') !== '';
-    doubt.peers = doubt.peers.filter((id) => hub.versionOf(id) === null && mayHaveApplied(id));
-    if (doubt.peers.length === 0) this.#doubts.delete(dispute);
-    return null;
+          : 'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot';
+      env.fatal(this.#differs(reason, then));
+    });
   }
 
   tick(now: number): void {
-    const { env, hub, membership } = this.#parts;
+    const { hub, membership } = this.#parts;
     this.#hasEtcd = membership.all().some(({ id }) => hub.runsEtcd(id));
-    this.#etcdMembers.tick();
-    for (const doubt of this.#doubts.values()) {
-      const err = this.#settle(doubt);
-      if (err !== null) return env.fatal(err);
-    }
+    for (const doubt of this.#doubts.values()) this.#settle(doubt);
     if (this.#judged.length > 0 && now >= this.#nextAsk) this.#ask();
   }
 

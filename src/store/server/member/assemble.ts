@@ -43,6 +43,7 @@ import { AuthGate } from '../requests/auth-gate.js';
 import { Callers } from '../requests/callers.js';
 import { ClusterTraffic } from '../requests/cluster-traffic.js';
 import { Deadlines } from '../requests/deadlines.js';
+import { GrantSplitter } from '../requests/grant-splitter.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
 import { LeaseExpiry } from '../requests/lease-expiry.js';
 import { LeaseLog } from '../requests/lease-log.js';
@@ -84,7 +85,10 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
   const opened: MemberParts = { ...stored, raft, hub };
   const base = makeBase(opened, (): boolean => control.quarantine.isActive);
   const replication: Replication = makeReplication(base);
-  const requests = makeRequests(base, replication, (cost) => control.jobs.quota.has(cost));
+  const requests = makeRequests(base, replication, {
+    quotaHas: (cost) => control.jobs.quota.has(cost),
+    compareSoon: () => control.jobs.divergence.compareSoon(),
+  });
   const control: Control = makeControl(base, replication, requests, () => member);
   const timed = makeTimed(base, replication, requests, control);
   const loop = makeLoop(base, replication, requests, control, timed, () => member);
@@ -162,7 +166,11 @@ function makeReplication(base: Base) {
 }
 
 /** Makes the parts that serve the calls of clients. */
-function makeRequests(base: Base, { proposals, indexer, transfer }: Replication, quotaHas: (cost: number) => boolean) {
+function makeRequests(
+  base: Base,
+  { proposals, indexer, transfer }: Replication,
+  { quotaHas, compareSoon }: { quotaHas: (cost: number) => boolean; compareSoon: () => void },
+) {
   const { env, config } = base;
   const { tuning, electionMs } = config;
   const timeoutMs = requestTimeoutMs(config);
@@ -171,7 +179,7 @@ function makeRequests(base: Base, { proposals, indexer, transfer }: Replication,
   const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
   const callers = new Callers(base, deadlines, new RefusedTokens(env));
   const gate = new AuthGate({ ...base, callers, reads });
-  const agreement = new Agreement({ ...base, reads });
+  const agreement = new Agreement({ ...base, reads, compareSoon });
   const quotaQueue = config.compactNearQuota ? new QuotaQueue({ ...base, proposals, agreement, quotaHas }) : undefined;
   const proposer = new Proposer(
     { ...base, proposals, gate, agreement, reads, quotaQueue },
@@ -410,6 +418,7 @@ function makeLoop(
       ...base,
       disk,
       proposals,
+      grants: new GrantSplitter({ ...base, proposals }),
       indexer,
       applier,
       leadership,

@@ -63,6 +63,7 @@ import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
 import type { Quota } from '../state/quota.js';
 import { GRANT_COST, putCost, txnCost } from '../state/quota.js';
+import { withoutReversedRanges } from '../state/reversed-ranges.js';
 import type { SlowApplies } from '../state/slow-applies.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { CounterSources } from './read-metrics.js';
@@ -247,7 +248,8 @@ export class Member implements MemberApi, MemberEvents {
     if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     if (!isTxnReadonly(req)) {
       if (this.inside.mvcc.skips.isReadBy(req)) return done.fail(refusal('ERR_COMPACTED'));
-      return this.#proposer.propose(InternalKind.TXN, raw, done, ctx, this.config.compactNearQuota ? txnCost(req) : 0);
+      const body = withoutReversedRanges(req, raw);
+      return this.#proposer.propose(InternalKind.TXN, body, done, ctx, this.config.compactNearQuota ? txnCost(req) : 0);
     }
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), {

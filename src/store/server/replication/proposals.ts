@@ -159,6 +159,15 @@ export class Proposals {
     return this.#table.has(id);
   }
 
+  /** Returns the data of the pending proposals of one kind that may be in a log. */
+  submittedOf(kind: number): Buffer[] {
+    const found: Buffer[] = [];
+    for (const pending of this.#table.values()) {
+      if (pending.kind === kind && pending.submitted && pending.queued !== null) found.push(pending.queued.data);
+    }
+    return found;
+  }
+
   /** Records whether a leader may have appended a tracked change. */
   submitted(id: number, yes: boolean): void {
     const pending = this.#table.get(id);

@@ -37,6 +37,8 @@ export interface PumpParts {
   readonly waker: Waker;
   readonly lazyGapMs: number;
   readonly proposals: Proposals;
+  /** Adds the revokes that the grants of a batch need. */
+  readonly grants: { split(batch: readonly Buffer[]): Buffer[] };
   readonly indexer: ReadIndexer;
   readonly applier: Applier;
   readonly leadership: { changed(state: SoftState): void };
@@ -169,7 +171,7 @@ export class Pump {
   }
 
   #accepted(leader: bigint, batch: readonly Queued[], term: number): boolean {
-    const datas = batch.map((queued) => queued.data);
+    const datas = this.#parts.grants.split(batch.map((queued) => queued.data));
     if (leader === this.#raft.id) return this.#raft.propose(datas) === 'accepted';
     return this.#hub.forward(leader, datas, term);
   }

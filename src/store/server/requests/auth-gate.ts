@@ -88,9 +88,11 @@ export class AuthGate implements AuthGuard {
 
   /**
    * Whether this member must catch up before it proposes a request. The apply accepts an administrator's name at any auth revision, so
-   * only the proposer can see that a login has ended, and a member that lags would not.
+   * only the proposer can see that a login has ended, and a member that lags would not. A grant is split by the permissions that this
+   * member knows (grant-splitter.ts).
    */
   needsCurrentUsers(ctx: CallContext, { kind, username }: InternalRequest): boolean {
+    if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION) return true;
     return !SAFE_WHILE_BEHIND.has(kind) && ctx.token !== undefined && this.isRoot(username);
   }
 

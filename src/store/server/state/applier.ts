@@ -41,6 +41,7 @@ import type { Quota } from './quota.js';
 import { GRANT_COST, putCost, txnCost } from './quota.js';
 import type { Apply, ApplyTable, Outcome } from './results.js';
 import { LATER, UNFINISHED } from './results.js';
+import { reversedRangesOf } from './reversed-ranges.js';
 import type { SlowApplies } from './slow-applies.js';
 import { decodeV2 } from './v2-requests.js';
 import { alarmRefusal } from './write-guard.js';
@@ -71,11 +72,11 @@ export interface ApplierParts {
   readonly slowApplies: SlowApplies;
   /** Called when a lease ends and no call on this member is waiting for that. */
   readonly leaseEnded?: (id: bigint, result: LeaseEnd) => void;
-  /** Throws if a peer may apply the entry differently. It needs the state before the entry. */
+  /** Finds out whether a peer may apply the entry differently. It needs the state before the entry. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
 }
 
-/** Requests that can be disputed although Keel applies them. All others are judged only if they are rejected. */
+/** Requests that can be disputed although Keel applies them, as can a reversed range. All others are judged only if they are rejected. */
 const DISPUTABLE: ReadonlySet<number> = new Set([InternalKind.ALARM, InternalKind.AUTH_ROLE_GRANT_PERMISSION]);
 
 /**
@@ -226,8 +227,10 @@ export class Applier {
           mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), pending !== undefined),
           (result) => result,
         ),
-      [InternalKind.TXN]: ({ kind, body }, pending) => {
+      [InternalKind.TXN]: (request, pending, index) => {
+        const { kind, body } = request;
         const txn = decodeTxnRequest(body);
+        if (auth.enabled && reversedRangesOf(txn).length > 0) this.#parts.agreement.check(request, index);
         const cost = txnCost(txn);
         const refused = this.#refused(kind, cost);
         if (refused !== null) return refused;

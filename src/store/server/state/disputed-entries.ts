@@ -5,10 +5,11 @@ import {
   decodeTxnRequest,
   InternalKind,
   OpKind,
-  PermissionType,
 } from '../../../base/wire/index.js';
 import type { AuthStore } from '../../auth/index.js';
-import { isKnownType, isValidRange } from '../../auth/index.js';
+import { isKnownType, isValidRange, narrows, rangeOf } from '../../auth/index.js';
+import type { MvccStore } from '../../mvcc/index.js';
+import { refuseRevision } from '../../mvcc/index.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { Alarms } from './alarms.js';
@@ -17,6 +18,7 @@ import type { CheckedState } from './auth-checks.js';
 import { checkEntry, checkTxn } from './auth-checks.js';
 import { authRefusal } from './auth-errors.js';
 import { txnCost } from './quota.js';
+import { reversedRangesOf } from './reversed-ranges.js';
 
 /** A kind of entry after which some versions of etcd have a different state from Keel's. */
 export interface Dispute {
@@ -50,6 +52,10 @@ const NARROWING_GRANT: Dispute = {
   what: 'a grant that narrows a permission, in a role with another permission for the same key',
   agreedSince: [],
 };
+const REVERSED_RANGE: Dispute = {
+  what: 'a transaction that writes, and needs a permission for a range that ends before it begins',
+  agreedSince: [],
+};
 
 /** The disputes that an update of etcd settles. */
 export const DISPUTES: readonly Dispute[] = [
@@ -63,22 +69,20 @@ export const DISPUTES: readonly Dispute[] = [
 export interface DisputedState extends CheckedState {
   readonly auth: AuthStore;
   readonly alarms: Alarms;
-  readonly mvcc: { readonly compactRev: number; readonly currentRev: number };
+  readonly mvcc: Pick<MvccStore, 'compactRev' | 'currentRev' | 'refusalOf'>;
 }
 
 export interface Disputed {
   readonly dispute: Dispute;
-  /** The error that Keel returns to a client that sends this request. */
-  readonly refusal: ServerError;
-  /** Keel applies this request, and so rejects it only while an etcd is a member. */
-  readonly isApplied?: true;
+  /** The error that Keel returns to a client that sends this request. Null if Keel proposes it in a form that etcd applies alike. */
+  readonly refusal: ServerError | null;
 }
 
 /**
  * Finds out whether some etcd would apply a request differently from Keel in this state.
- * @param withRevisions whether to look at the revisions that a transaction reads, in both branches
+ * @param inAnyBranch whether a read that fails counts also in the branch that a transaction would not take now
  */
-export function disputeOf(state: DisputedState, request: InternalRequest, withRevisions: boolean): Disputed | null {
+export function disputeOf(state: DisputedState, request: InternalRequest, inAnyBranch: boolean): Disputed | null {
   const { kind, body } = request;
   const { auth, alarms } = state;
   const txn = kind === InternalKind.TXN ? decodeTxnRequest(body) : null;
@@ -93,7 +97,10 @@ export function disputeOf(state: DisputedState, request: InternalRequest, withRe
       ? disputed(UNCHECKED_IN_ALARM)
       : null;
   }
-  if (txn !== null) return txnDispute(state, txn, withRevisions);
+  if (txn !== null) {
+    const disputed = txnDispute(state, txn, inAnyBranch);
+    return disputed ?? (etcdMayDeny(auth, who.username, txn) ? { dispute: REVERSED_RANGE, refusal: null } : null);
+  }
   if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION) return grantDispute(state, body);
   if (kind !== InternalKind.ALARM || ACTIONS.includes(AlarmRequest.decode(body).action)) return null;
   return { dispute: UNKNOWN_ACTION, refusal: refusal('ERR_UNKNOWN_METHOD') };
@@ -109,8 +116,7 @@ function grantDispute({ auth }: DisputedState, body: Buffer): Disputed | null {
   const held = auth.permissionsOf(name);
   if (held === null) return null;
   if (!isKnownType(perm.permType)) return { dispute: UNKNOWN_TYPE, refusal: refusal('ERR_UNKNOWN_PERMISSION_TYPE') };
-  if (!etcdMayKeepAccess(held, perm)) return null;
-  return { dispute: NARROWING_GRANT, refusal: refusal('ERR_NARROWING_GRANT'), isApplied: true };
+  return etcdMayKeepAccess(held, perm) ? { dispute: NARROWING_GRANT, refusal: null } : null;
 }
 
 /**
@@ -121,25 +127,42 @@ function grantDispute({ auth }: DisputedState, body: Buffer): Disputed | null {
  * Nor does it help if another permission covers the same keys, because that permission can be revoked later.
  */
 function etcdMayKeepAccess(held: readonly Permission[], granted: Permission): boolean {
-  if (granted.permType === PermissionType.READWRITE) return false;
   const ofKey = held.filter(({ key }) => key === granted.key);
-  const isNarrowed = ({ rangeEnd, permType }: Permission): boolean =>
-    rangeEnd === granted.rangeEnd && permType !== granted.permType;
-  return ofKey.length > 1 && ofKey.some(isNarrowed);
+  return ofKey.length > 1 && ofKey.some((one) => narrows(granted, one));
 }
 
-function txnDispute({ alarms, mvcc }: DisputedState, txn: TxnRequest, withRevisions: boolean): Disputed | null {
+/**
+ * Whether etcd may deny a transaction that writes, and that Keel permits. etcd looks for the permission of a reversed range's key in an
+ * interval tree, and skips all below a permission that lies between the range's two ends (visit in pkg/adt/interval_tree.go).
+ */
+function etcdMayDeny(auth: AuthStore, username: string, txn: TxnRequest): boolean {
+  const reversed = auth.enabled && !auth.permissions.isRoot(username) ? reversedRangesOf(txn) : [];
+  if (reversed.length === 0 || !writes(txn)) return false;
+  const held = (auth.user(username)?.roles ?? []).flatMap((role) => auth.permissionsOf(role) ?? []);
+  return held.some((permission) => {
+    const { begin, end } = rangeOf(permission.key, permission.rangeEnd);
+    return end !== null && reversed.some(({ key, rangeEnd }) => rangeEnd <= begin && end <= key);
+  });
+}
+
+function writes({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some((op) =>
+    op.kind === OpKind.TXN ? writes(op.request) : op.kind !== OpKind.RANGE,
+  );
+}
+
+function txnDispute({ alarms, mvcc }: DisputedState, txn: TxnRequest, inAnyBranch: boolean): Disputed | null {
   if (alarms.corrupt) return null;
   if (alarms.noSpace && txnCost(txn) > 0) {
     return txnCost(only(txn, plainOp)) > 0 ? null : { dispute: NESTED_PUT, refusal: refusal('ERR_NO_SPACE') };
   }
-  if (!withRevisions) return null;
-  for (const { kind, request } of [...txn.success, ...txn.failure]) {
-    if (kind !== OpKind.RANGE || request.revision === 0) continue;
-    if (request.revision > mvcc.currentRev) return { dispute: UNCHECKED_READ, refusal: refusal('ERR_FUTURE_REV') };
-    if (request.revision < mvcc.compactRev) return { dispute: UNCHECKED_READ, refusal: refusal('ERR_COMPACTED') };
-  }
-  return null;
+  const failures = [...txn.success, ...txn.failure].map(({ kind, request }) =>
+    kind === OpKind.RANGE ? refuseRevision(request.revision, mvcc.currentRev, mvcc.compactRev) : null,
+  );
+  const first = failures.find((failure) => failure !== null);
+  const failure = first === undefined || inAnyBranch ? first : mvcc.refusalOf(txn);
+  if (failure !== 'future' && failure !== 'compacted') return null;
+  return { dispute: UNCHECKED_READ, refusal: refusal(failure === 'future' ? 'ERR_FUTURE_REV' : 'ERR_COMPACTED') };
 }
 
 /** Requests that need a permission and change nothing, or that every alarm refuses. */

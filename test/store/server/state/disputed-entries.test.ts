@@ -3,6 +3,7 @@ import type { RequestOp } from '../../../../src/base/wire/index.js';
 import * as wire from '../../../../src/base/wire/index.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { CallContext, Member } from '../../../../src/store/server/index.js';
+import { Divergence } from '../../../../src/store/server/maintenance/divergence.js';
 import { AlarmAction, AlarmType } from '../../../../src/store/server/state/alarms.js';
 import { agrees } from '../../../../src/store/server/state/disputed-entries.js';
 import { DowngradeAction, isDowngrading } from '../../../../src/store/server/state/downgrade.js';
@@ -35,8 +36,12 @@ function withUsers(isFull = false): Serving {
 
 /** Makes a member take its leader for an etcd. */
 function leaderIsEtcd(cluster: Serving, node: SimNode, version: string): void {
+  takesForEtcd(node, cluster.lead, version);
+}
+
+function takesForEtcd(node: SimNode, peer: SimNode, version: string): void {
   const { hub } = (node.member as Member).inside;
-  const { memberId } = cluster.lead.member as Member;
+  const { memberId } = peer.member as Member;
   vi.spyOn(hub, 'runsEtcd').mockImplementation((id) => id === memberId);
   vi.spyOn(hub, 'versionOf').mockImplementation((id) => (id === memberId ? version : '3.6.14'));
 }
@@ -141,6 +146,49 @@ test('a write that reads a future revision is refused before the log beside an e
   expect(follower.failure?.message).toContain('with a read that fails');
 });
 
+test('without an etcd, a write is refused before the log only if the branch that it takes reads a missing revision', () => {
+  const cluster = new Serving();
+  const { raft } = (cluster.lead.member as Member).inside;
+  const { lastIndex } = raft;
+  const ask = (branches: Partial<wire.TxnRequest>): string =>
+    cluster.call(cluster.follower, (member, done) =>
+      member.auth.ask(Kind.TXN, wire.encodeTxnRequest(txn(branches)), NO_DEADLINE, done),
+    );
+  const failing = [opDel('x'), opRange({ key: 'k', revision: 9 }), opPut('k')];
+  expect(ask({ success: failing })).toBe('ERR_FUTURE_REV');
+  expect(raft.lastIndex).toBe(lastIndex);
+  expect(ask({ success: [opPut('y', 'v', { lease: 5n }), ...failing] })).toBe('ERR_LEASE_NOT_FOUND');
+  expect(ask({ success: [opPut('k')], failure: failing })).toBe('ok');
+});
+
+describe('a transaction of an etcd with a reversed range, whose user may use the keys k and x,', () => {
+  const read = (key: string, rangeEnd: string) => opRange({ key, rangeEnd });
+  const compare = [wire.Compare.make({ key: 'x', rangeEnd: 'k' })];
+  test.each<[string, string, Partial<wire.TxnRequest>, boolean]>([
+    ['stops a member if it reads across a permission', 'app', { success: [read('x', 'a'), opPut('k')] }, true],
+    ['stops a member if it compares across a permission', 'app', { compare, success: [opPut('k')] }, true],
+    ['stops a member if it is nested', 'app', { failure: [opTxn({ success: [opDel('x', 'a')] })] }, true],
+    ['stops nobody if no permission lies between its ends', 'app', { success: [read('x', 'l'), opPut('k')] }, false],
+    ['stops nobody if it only reads', 'app', { success: [opTxn({ success: [read('x', 'a')] })] }, false],
+    ["stops nobody if it is root's", 'root', { success: [read('x', 'a'), opPut('k')] }, false],
+  ])('%s', (_, user, request, stops) => {
+    const cluster = withUsers();
+    for (const key of ['k', 'x']) {
+      const perm = { permType: wire.PermissionType.READWRITE, key };
+      append(
+        cluster,
+        'root',
+        Kind.AUTH_ROLE_GRANT_PERMISSION,
+        wire.AuthRoleGrantPermissionRequest.encode({ name: 'app', perm }),
+      );
+    }
+    const { follower } = cluster;
+    leaderIsEtcd(cluster, follower, '3.7.5');
+    append(cluster, user, Kind.TXN, wire.encodeTxnRequest(txn(request)));
+    expect(follower.failure?.message ?? 'runs').toContain(stops ? 'a range that ends before it begins' : 'runs');
+  });
+});
+
 test('a member that applied a disputed entry before it knew its peer stops once it does', () => {
   const cluster = withUsers();
   const { follower } = cluster;
@@ -158,8 +206,8 @@ describe('a grant that etcd may apply differently', () => {
   const grantOf = (permType: number, key: string, rangeEnd: string) =>
     wire.AuthRoleGrantPermissionRequest.encode({ name: 'app', perm: { permType, key, rangeEnd } });
   const NARROWING = grantOf(READ, 'k', 'l');
-  const ask = (cluster: Serving, node: SimNode, body: Buffer, kind: number = GRANT): string =>
-    cluster.call(node, (member, done) => member.auth.ask(kind, body, as('root'), done));
+  const ask = (cluster: Serving, node: SimNode, body: Buffer): string =>
+    cluster.call(node, (member, done) => member.auth.ask(GRANT, body, as('root'), done));
   const prefixTypes = (cluster: Serving) =>
     cluster.nodes.map(
       ({ member }) => member?.inside.auth.permissionsOf('app')?.find(({ rangeEnd }) => rangeEnd === 'l')?.permType,
@@ -175,19 +223,10 @@ describe('a grant that etcd may apply differently', () => {
   }
 
   describe.each([
-    ['narrows a prefix beside its key', NARROWING, 'ERR_NARROWING_GRANT'],
-    ['exchanges write for read on a key beside its prefix', grantOf(READ, 'k', ''), 'ERR_NARROWING_GRANT'],
-    ['has an unknown type', grantOf(9, 'y', ''), 'ERR_UNKNOWN_PERMISSION_TYPE'],
-  ])('because it %s', (_, body, code) => {
-    test('is rejected beside an etcd before it reaches the log', () => {
-      const cluster = withKeyAndPrefix();
-      const { raft } = (cluster.lead.member as Member).inside;
-      const { lastIndex } = raft;
-      leaderIsEtcd(cluster, cluster.follower, '3.7.5');
-      expect(ask(cluster, cluster.follower, body)).toBe(code);
-      expect(raft.lastIndex).toBe(lastIndex);
-    });
-
+    ['narrows a prefix beside its key', NARROWING],
+    ['exchanges write for read on a key beside its prefix', grantOf(READ, 'k', '')],
+    ['has an unknown type', grantOf(9, 'y', '')],
+  ])('because it %s', (_, body) => {
     test('stops a member beside an etcd if it is in the log', () => {
       const cluster = withKeyAndPrefix();
       const { follower } = cluster;
@@ -196,12 +235,56 @@ describe('a grant that etcd may apply differently', () => {
       expect(follower.failure?.message).toMatch(/grant.*permission.*is etcd 3\.7\.5/);
     });
 
-    test('stops no member of a cluster of Keel alone', () => {
+    test('makes each member of a cluster of Keel alone compare itself, and stops none', () => {
       const cluster = withKeyAndPrefix();
-      if (code === 'ERR_NARROWING_GRANT') expect(ask(cluster, cluster.follower, body)).toBe('ok');
-      else append(cluster, 'root', GRANT, body);
+      using compareSoon = vi.spyOn(Divergence.prototype, 'compareSoon');
+      append(cluster, 'root', GRANT, body);
+      expect(new Set(compareSoon.mock.contexts).size).toBe(3);
       cluster.run(2000);
       expect(cluster.nodes.map((node) => node.ready)).toEqual([true, true, true]);
+    });
+  });
+
+  test('is not written for a client of Keel', () => {
+    const cluster = withKeyAndPrefix();
+    const { follower } = cluster;
+    leaderIsEtcd(cluster, follower, '3.7.5');
+    expect(ask(cluster, follower, grantOf(9, 'y', ''))).toBe('ERR_UNKNOWN_PERMISSION_TYPE');
+    expect(ask(cluster, follower, NARROWING)).toBe('ok');
+    cluster.run(2000);
+    expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
+  });
+
+  describe.each([
+    ['has closed', false],
+    ['still seems open', true],
+  ])('beside an etcd that is down, and whose link %s,', (_, seemsOpen) => {
+    function appliedWhileDown() {
+      const cluster = withKeyAndPrefix();
+      const [keel, etcd] = cluster.nodes.filter((node) => node !== cluster.lead) as [SimNode, SimNode];
+      const { hub } = (keel.member as Member).inside;
+      takesForEtcd(keel, etcd, '3.7.5');
+      if (seemsOpen) vi.spyOn(hub, 'activeSince').mockReturnValue(0);
+      etcd.crash('process');
+      append(cluster, 'root', GRANT, NARROWING);
+      cluster.run(10_000);
+      expect(keel.ready).toBe(true);
+      return { cluster, keel, etcd, hub };
+    }
+
+    test('stops a member when the etcd returns', () => {
+      const { cluster, keel, etcd } = appliedWhileDown();
+      etcd.start();
+      cluster.run(10_000);
+      expect(keel.failure?.message).toContain('is etcd 3.7.5');
+    });
+
+    test('stops no member if a Keel returns in its place', () => {
+      const { cluster, etcd, hub } = appliedWhileDown();
+      vi.mocked(hub.runsEtcd).mockRestore();
+      etcd.start();
+      cluster.run(10_000);
+      expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
     });
   });
 
@@ -215,11 +298,10 @@ describe('a grant that etcd may apply differently', () => {
       grantOf(READ, 'k', 'm'),
       grantOf(READ, 'x', ''),
     ];
-    expect(harmless.map((body) => ask(cluster, follower, body))).toEqual(['ok', 'ok', 'ok', 'ok']);
+    for (const body of harmless) append(cluster, 'root', GRANT, body);
     const revoke = wire.AuthRoleRevokePermissionRequest.encode({ role: 'app', key: 'k', rangeEnd: 'l' });
-    expect(ask(cluster, follower, revoke, Kind.AUTH_ROLE_REVOKE_PERMISSION)).toBe('ok');
-    expect(ask(cluster, follower, NARROWING)).toBe('ok');
-    cluster.run(1000);
+    append(cluster, 'root', Kind.AUTH_ROLE_REVOKE_PERMISSION, revoke);
+    append(cluster, 'root', GRANT, NARROWING);
     expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
   });
 
@@ -230,19 +312,19 @@ describe('a grant that etcd may apply differently', () => {
     expect(prefixTypes(cluster)).toEqual([READWRITE, READWRITE, READWRITE]);
   });
 
-  test('is accepted while a peer behind an HTTP proxy has not said what it is', () => {
+  test('stops no member while a peer behind an HTTP proxy has not said what it is', () => {
     const cluster = withKeyAndPrefix();
     const { follower } = cluster;
     const { hub } = (follower.member as Member).inside;
     vi.spyOn(hub, 'runsEtcd').mockReturnValue(true);
     vi.spyOn(hub, 'versionOf').mockReturnValue(null);
-    cluster.run(500);
-    expect(ask(cluster, follower, NARROWING)).toBe('ok');
+    append(cluster, 'root', GRANT, NARROWING);
+    expect(prefixTypes(cluster)).toEqual([READ, READ, READ]);
   });
 
   test('is applied by a cluster of Keel alone that restarts one member at a time after a power cut', () => {
     const cluster = withKeyAndPrefix();
-    expect(ask(cluster, cluster.lead, NARROWING)).toBe('ok');
+    append(cluster, 'root', GRANT, NARROWING);
     for (const node of cluster.nodes) node.crash('none');
     for (const node of cluster.nodes) {
       node.start();
