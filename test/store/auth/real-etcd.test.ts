@@ -21,8 +21,7 @@ const etcd = findProgram('etcd-3.7');
 interface Difference {
   readonly why: string;
   readonly line: RegExp;
-  readonly etcd: RegExp;
-  readonly keel: RegExp;
+  readonly explains: (keel: string, etcd: string) => boolean;
 }
 
 const REFUSED = /^(7 etcdserver: permission denied|3 etcdserver: user name is empty)$/;
@@ -32,8 +31,12 @@ const DIFFERENCES: readonly Difference[] = [
   {
     why: 'a range that ends before it begins holds no key: etcd asks its tree, whose answer depends on the shape',
     line: /"c" to "b"$/,
-    etcd: REFUSED,
-    keel: OK,
+    explains: (keel, etcd) => OK.test(keel) && REFUSED.test(etcd),
+  },
+  {
+    why: 'the one grant that takes access away is a revoke and a grant, so the auth revision is one ahead',
+    line: /AuthStatus/,
+    explains: (keel, etcd) => keel === etcd.replace(/(?<=authRevision\W+)\d+/, (revision) => `${Number(revision) + 1}`),
   },
 ];
 
@@ -65,7 +68,7 @@ function isKnown(ours: string, theirs: string): boolean {
   const [label, keel] = split(ours);
   const [theirLabel, answer] = split(theirs);
   if (label !== theirLabel) return false;
-  const found = DIFFERENCES.find((d) => d.line.test(label) && d.etcd.test(answer) && d.keel.test(keel));
+  const found = DIFFERENCES.find((d) => d.line.test(label) && d.explains(keel, answer));
   if (found !== undefined) seen.add(found);
   return found !== undefined;
 }
