@@ -69,9 +69,13 @@ export class Agreement {
   #judged: LearnerVerdict[] = [];
   #nextAsk = 0;
   #hasEtcd = false;
+  #tickedAt: number;
+  /** When this member last woke from a pause; ms, monotonic. */
+  #wokeAt = -1;
 
   constructor(parts: AgreementParts) {
     this.#parts = parts;
+    this.#tickedAt = parts.env.clock.now();
   }
 
   /** Whether `refusalOf` may refuse a request of this kind now. Cheap. */
@@ -88,7 +92,10 @@ export class Agreement {
     return disputeOf(this.#parts, request, this.#hasEtcd)?.refusal ?? null;
   }
 
-  /** Judges an entry on the state before it: call this before the entry is applied, or after it was rejected. */
+  /**
+   * Judges an entry on the state before it: call this before the entry is applied, or after it was rejected.
+   * @throws Error if an etcd among the peers may have applied it differently
+   */
   check(request: InternalRequest, index: number): void {
     const dispute = disputeOf(this.#parts, request, true)?.dispute;
     if (dispute === undefined) return;
@@ -98,7 +105,10 @@ export class Agreement {
     this.#doubt(dispute, index, request.id);
   }
 
-  /** Called for a learner whose entry names no limit: the leader has judged it by a flag that this member cannot see. */
+  /**
+   * Called for a learner whose entry names no limit: the leader has judged it by a flag that this member cannot see.
+   * @throws Error if an etcd among the peers has refused it
+   */
   judgedLearner(id: bigint, index: number, isAccepted: boolean): void {
     if (isAccepted) this.#doubt(SECOND_LEARNER, index, 0n);
     this.#judged.push({ id, index, isAccepted, misses: 0 });
@@ -115,21 +125,27 @@ export class Agreement {
     const isOld = membership.get(raft.id) === undefined && dispute !== SECOND_LEARNER;
     const doubt = { dispute, index, isOld, peers, nextAsk: new Map() };
     this.#doubts.set(dispute, doubt);
-    this.#settle(doubt);
+    const err = this.#settle(doubt);
+    if (err !== null) throw err;
   }
 
   /**
    * Checks a disputed entry against the peers' versions, and keeps it until each peer agrees, is a Keel, or has been removed. After a start,
    * entries are applied before any peer is connected.
    */
-  #settle(doubt: DisputedEntry): void {
+  #settle(doubt: DisputedEntry): Error | null {
     const { hub, membership } = this.#parts;
     doubt.peers = doubt.peers.filter((id) => {
       if (hub.versionOf(id) === null) return hub.runsEtcd(id) || (membership.get(id)?.name ?? '') !== '';
       return this.#disagrees(doubt, id);
     });
     if (doubt.peers.length === 0) this.#doubts.delete(doubt.dispute);
-    for (const id of doubt.peers) if (this.#disagrees(doubt, id)) this.#stopIfPresent(doubt, id);
+    for (const id of doubt.peers) {
+      if (!this.#disagrees(doubt, id) || hub.activeSince(id) < 0) continue;
+      if (hub.activeSince(id) > this.#lastWake()) return this.#differsFrom(doubt, id);
+      this.#stopIfPresent(doubt, id);
+    }
+    return null;
   }
 
   /** Whether a peer, at its last connection, was an etcd that may apply the entry differently. */
@@ -139,34 +155,50 @@ export class Agreement {
     return hub.runsEtcd(id) && version !== null && (isOld || !agrees(dispute, version));
   }
 
+  /** Also counts a pause that has just ended, and that no tick has seen yet. */
+  #lastWake(): number {
+    const { env, config } = this.#parts;
+    const now = env.clock.now();
+    return now - this.#tickedAt > config.electionMs ? now : this.#wokeAt;
+  }
+
   /**
-   * Stops this member if an etcd responds now, with its link still open. A link alone proves nothing: after a pause, this member may apply
+   * Stops this member if an etcd responds now, with its link still open. A link from before a pause proves nothing: this member may apply
    * entries before it notices that the etcd has ended, and that a Keel has taken its place.
    */
   #stopIfPresent(doubt: DisputedEntry, id: bigint): void {
     const { env, hub, config } = this.#parts;
-    const { dispute, index, nextAsk } = doubt;
-    if (hub.activeSince(id) < 0 || env.clock.now() < (nextAsk.get(id) ?? 0)) return;
+    const { nextAsk } = doubt;
+    if (env.clock.now() < (nextAsk.get(id) ?? 0)) return;
     nextAsk.set(id, Number.POSITIVE_INFINITY);
     hub.request(id, 'members', {}, 5 * config.electionMs, (err) => {
       nextAsk.set(id, env.clock.now() + ASK_MS);
-      if (err !== null || hub.activeSince(id) < 0 || !this.#disagrees(doubt, id)) return;
-      const version = hub.versionOf(id) as string;
-      const which = dispute.agreedSince.length === 0 ? 'etcd' : `etcd before ${dispute.agreedSince.join(', ')}`;
-      const peer = `member ${hex(id)} is etcd ${version}${agrees(dispute, version) ? ', and may have been older' : ''}`;
-      const reason = `entry ${index} is ${dispute.what}; ${which} applies it otherwise than Keel, and ${peer}`;
-      const then =
-        dispute === SECOND_LEARNER
-          ? 'add it again with --max-learners=1'
-          : 'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot';
-      env.fatal(this.#differs(reason, then));
+      if (err === null && hub.activeSince(id) >= 0 && this.#disagrees(doubt, id))
+        env.fatal(this.#differsFrom(doubt, id));
     });
   }
 
+  #differsFrom({ dispute, index }: DisputedEntry, id: bigint): Error {
+    const version = this.#parts.hub.versionOf(id) as string;
+    const which = dispute.agreedSince.length === 0 ? 'etcd' : `etcd before ${dispute.agreedSince.join(', ')}`;
+    const peer = `member ${hex(id)} is etcd ${version}${agrees(dispute, version) ? ', and may have been older' : ''}`;
+    return this.#differs(
+      `entry ${index} is ${dispute.what}; ${which} applies it otherwise than Keel, and ${peer}`,
+      dispute === SECOND_LEARNER
+        ? 'add it again with --max-learners=1'
+        : 'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot',
+    );
+  }
+
   tick(now: number): void {
-    const { hub, membership } = this.#parts;
+    const { env, hub, membership } = this.#parts;
+    this.#wokeAt = this.#lastWake();
+    this.#tickedAt = now;
     this.#hasEtcd = membership.all().some(({ id }) => hub.runsEtcd(id));
-    for (const doubt of this.#doubts.values()) this.#settle(doubt);
+    for (const doubt of this.#doubts.values()) {
+      const err = this.#settle(doubt);
+      if (err !== null) return env.fatal(err);
+    }
     if (this.#judged.length > 0 && now >= this.#nextAsk) this.#ask();
   }
 

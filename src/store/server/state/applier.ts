@@ -72,7 +72,7 @@ export interface ApplierParts {
   readonly slowApplies: SlowApplies;
   /** Called when a lease ends and no call on this member is waiting for that. */
   readonly leaseEnded?: (id: bigint, result: LeaseEnd) => void;
-  /** Finds out whether a peer may apply the entry differently. It needs the state before the entry. */
+  /** Throws if a peer may apply the entry differently. It needs the state before the entry. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
 }
 

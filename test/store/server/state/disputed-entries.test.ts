@@ -174,7 +174,7 @@ describe('a transaction of an etcd with a reversed range, whose user may use the
   ])('%s', (_, user, request, stops) => {
     const cluster = withUsers();
     for (const key of ['k', 'x']) {
-      const perm = { permType: wire.PermissionType.READWRITE, key };
+      const perm = { permType: wire.PermissionType.READWRITE, key, rangeEnd: '' };
       append(
         cluster,
         'root',
@@ -245,6 +245,16 @@ describe('a grant that etcd may apply differently', () => {
     });
   });
 
+  test('stops a member beside a connected etcd before it is applied', () => {
+    const cluster = withKeyAndPrefix();
+    const { follower } = cluster;
+    const { auth } = (follower.member as Member).inside;
+    const { revision } = auth;
+    leaderIsEtcd(cluster, follower, '3.7.5');
+    append(cluster, 'root', GRANT, NARROWING);
+    expect([follower.up, auth.revision]).toEqual([false, revision]);
+  });
+
   test('is not written for a client of Keel', () => {
     const cluster = withKeyAndPrefix();
     const { follower } = cluster;
@@ -257,18 +267,24 @@ describe('a grant that etcd may apply differently', () => {
 
   describe.each([
     ['has closed', false],
-    ['still seems open', true],
+    ['still seems open after a pause', true],
   ])('beside an etcd that is down, and whose link %s,', (_, seemsOpen) => {
     function appliedWhileDown() {
       const cluster = withKeyAndPrefix();
       const [keel, etcd] = cluster.nodes.filter((node) => node !== cluster.lead) as [SimNode, SimNode];
       const { hub } = (keel.member as Member).inside;
       takesForEtcd(keel, etcd, '3.7.5');
-      if (seemsOpen) vi.spyOn(hub, 'activeSince').mockReturnValue(0);
+      if (seemsOpen) {
+        vi.spyOn(hub, 'activeSince').mockReturnValue(0);
+        keel.pause();
+      }
       etcd.crash('process');
+      cluster.run(100);
       append(cluster, 'root', GRANT, NARROWING);
+      cluster.run(500);
+      keel.resume();
       cluster.run(10_000);
-      expect(keel.ready).toBe(true);
+      expect(prefixTypes(cluster)[cluster.nodes.indexOf(keel)]).toBe(READ);
       return { cluster, keel, etcd, hub };
     }
 
