@@ -57,6 +57,14 @@ export class Divergence {
     this.#view.replaced();
   }
 
+  /**
+   * Called when this member has applied an entry that others may have applied differently. It compares at once, and keeps trying until a
+   * verdict covers that entry. It never waits or throws.
+   */
+  compareSoon(): void {
+    this.#nextCheck = 0;
+  }
+
   tick(now: number): void {
     const { raft } = this.#view;
     if (this.#off || now < this.#nextCheck || this.#asking || !raft.isLeader) return;
