@@ -50,6 +50,11 @@ export class AuthStore {
     return this.#tables.revision;
   }
 
+  /** Hash of who may do what (access-hash.ts). */
+  get accessHash(): number {
+    return this.#tables.hash + (this.enabled ? 1 : 0);
+  }
+
   load(backend: Backend, rows: AuthRows): void {
     const { revision } = this;
     this.#tables.load(backend, rows);

@@ -1,6 +1,7 @@
 import { Role, User } from '../../base/wire/index.js';
 import type { Backend } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';
+import { roleHash, userHash } from './access-hash.js';
 
 /** Rows of the three buckets. */
 export interface AuthRows {
@@ -23,6 +24,8 @@ export class AuthTables {
   readonly roles = new Map<string, Role>();
   enabled = false;
   revision = 1;
+  /** Sum of the hashes of all users and roles. */
+  hash = 0;
   #backend: Backend;
 
   constructor(backend: Backend) {
@@ -47,24 +50,31 @@ export class AuthTables {
       const role = Role.decode(row);
       this.roles.set(role.name, role);
     }
+    this.hash = 0;
+    for (const user of this.users.values()) this.hash += userHash(user);
+    for (const role of this.roles.values()) this.hash += roleHash(role);
   }
 
   putUser(user: User): void {
+    this.hash += userHash(user) - userHash(this.users.get(user.name));
     this.users.set(user.name, user);
     this.#backend.put(Bucket.authUsers, Buffer.from(user.name), User.encode(user));
   }
 
   deleteUser(name: string): void {
+    this.hash -= userHash(this.users.get(name));
     this.users.delete(name);
     this.#backend.del(Bucket.authUsers, Buffer.from(name));
   }
 
   putRole(role: Role): void {
+    this.hash += roleHash(role) - roleHash(this.roles.get(role.name));
     this.roles.set(role.name, role);
     this.#backend.put(Bucket.authRoles, Buffer.from(role.name), Role.encode(role));
   }
 
   deleteRole(name: string): void {
+    this.hash -= roleHash(this.roles.get(name));
     this.roles.delete(name);
     this.#backend.del(Bucket.authRoles, Buffer.from(name));
   }

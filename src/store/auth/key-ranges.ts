@@ -38,6 +38,10 @@ export class KeyRanges {
     this.#intervals = merged;
   }
 
+  get intervals(): readonly KeyRange[] {
+    return this.#intervals;
+  }
+
   get size(): number {
     return this.#intervals.length;
   }

@@ -1,3 +1,4 @@
+import { crc32c } from '../../base/util/bytes/crc32c.js';
 import { StoredLease } from '../../base/wire/lease.js';
 import type { Backend, BackendError } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';
@@ -10,6 +11,10 @@ export function putLeaseRow(backend: Backend, lease: LeaseRow, before?: number):
 
 export function delLeaseRow(backend: Backend, id: bigint): void {
   backend.del(Bucket.lease, leaseKey(id));
+}
+
+export function idHash(id: bigint): number {
+  return crc32c(leaseKey(id));
 }
 
 const ROWS_AT_ONCE = 1000;

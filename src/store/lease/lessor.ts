@@ -3,7 +3,7 @@ import { Heap } from '../../base/util/collections/heap.js';
 import { exponential } from '../../base/util/collections/histogram.js';
 import type { Backend } from '../storage/backend/index.js';
 import { Lease } from './lease.js';
-import { delLeaseRow, putLeaseRow } from './lease-rows.js';
+import { delLeaseRow, idHash, putLeaseRow } from './lease-rows.js';
 import type {
   Checkpoint,
   GrantRefusal,
@@ -61,6 +61,9 @@ export class Lessor {
   revoked = 0;
   renewed = 0;
 
+  /** Sum of the hashes of all leases' IDs, modulo 2^32. TTLs may differ between sound members. */
+  idsHash = 0;
+
   get size(): number {
     return this.#leases.size;
   }
@@ -104,6 +107,7 @@ export class Lessor {
     this.granted++;
     this.ttls.observe(lease.ttl);
     this.#leases.set(id, lease);
+    this.idsHash = (this.idsHash + idHash(id)) | 0;
     putLeaseRow(this.#backend, lease, -1);
     if (this.#primary) this.#unscheduled.push(lease);
     return { id, ttl: lease.ttl };
@@ -116,6 +120,7 @@ export class Lessor {
     assert(lease.keys.size === 0, () => `lessor: lease ${id} is revoked but still has keys`);
     this.revoked++;
     this.#leases.delete(id);
+    this.idsHash = (this.idsHash - idHash(id)) | 0;
     this.#heap.remove(lease);
     this.#checkpoints.delete(lease);
     delLeaseRow(this.#backend, id);
@@ -373,6 +378,7 @@ export class Lessor {
     this.#keys = new Map();
     this.#keyBytes = 0;
     for (const row of rows) this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl));
+    this.idsHash = rows.reduce((sum, { id }) => (sum + idHash(id)) | 0, 0);
     for (const [key, id] of attachments) if (this.#leases.has(id)) this.attach(id, key);
     if (this.#primary) this.promote(now, 0);
     for (const id of [...this.#revokeWaiters.keys()]) if (!this.#leases.has(id)) this.#settle(id, 'not-found');

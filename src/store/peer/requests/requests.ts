@@ -4,6 +4,7 @@ import type { LinkReport } from './link-report.js';
 import type { MembersResponse } from './members-response.js';
 
 type Empty = Record<never, never>;
+type HashPoints = readonly (readonly [index: number, hash: number])[];
 
 /**
  * All requests between members, by kind. Other releases read these fields, so a field may be added, but never changed.
@@ -38,9 +39,16 @@ export interface PeerRequests {
     response: { ttl: number; grantedTtl: number; keys: string[] };
   };
   'hash-kv': { request: { revision: number }; response: { revision: number; compactRevision: number; hash: number } };
+  /** Asks for the hashes at the spaced indexes, and `withRecent` also for those at each of the last entries. */
   'state-hashes': {
-    request: Empty;
-    response: { format: number; points: readonly (readonly [index: number, hash: number])[]; isQuarantined?: boolean };
+    request: { withRecent?: boolean };
+    response: {
+      format: number;
+      points: HashPoints;
+      isQuarantined?: boolean;
+      /** The content hash. It `isNeeded` if the member has no state hash. It began at the index `since`, which is 0 if there is none. */
+      content?: { isNeeded: boolean; appliedIndex: number; since: number; isScanning: boolean; points: HashPoints };
+    };
   };
   /** The leader tells a member that its state differs from that of the members in `sound`. */
   diverged: { request: { format: number; index: number; sound: readonly string[] }; response: Empty };

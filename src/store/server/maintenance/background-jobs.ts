@@ -1,5 +1,5 @@
 import type { Logger } from '../../../base/util/interfaces/log.js';
-import { AlarmRequest, CompactionRequest, InternalKind } from '../../../base/wire/index.js';
+import { AlarmRequest, CompactionRequest, InternalKind, LeaseCheckpointRequest } from '../../../base/wire/index.js';
 import type { HashKvResult } from '../../mvcc/index.js';
 import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
 import { quotaBytes, requestTimeoutMs } from '../config.js';
@@ -12,16 +12,17 @@ import type { CompactorView } from './auto-compactor.js';
 import { AutoCompactor } from './auto-compactor.js';
 import { AutoDefrag } from './auto-defrag.js';
 import { CorruptionCheck } from './corruption-check.js';
+import type { DivergenceParts } from './divergence.js';
 import { Divergence } from './divergence.js';
 import { EarlyCompactor } from './early-compactor.js';
 import { serveHashKv } from './hashes.js';
-import type { Job, Quarantine } from './quarantine.js';
+import type { Job } from './quarantine.js';
 import { QuotaWarning } from './quota-warning.js';
 
 export interface BackgroundJobsParts
   extends Pick<
     MemberParts,
-    'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'
+    'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'lessor' | 'auth' | 'alarms' | 'membership'
   > {
   readonly log: Logger;
   readonly proposer: { readonly propose: Propose };
@@ -30,7 +31,7 @@ export interface BackgroundJobsParts
   readonly wake: () => void;
   /** Runs `go` after a round of ReadIndex. */
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
-  readonly quarantine: Pick<Quarantine, 'doesHashCount' | 'diverged' | 'replaced'>;
+  readonly quarantine: DivergenceParts['quarantine'];
 }
 
 /** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
@@ -97,21 +98,7 @@ export class BackgroundJobs {
     );
     const { stateHashEvery: every, stateHashCheckMs: everyMs } = config.tuning;
     this.divergence = new Divergence(
-      {
-        raft,
-        hub,
-        log,
-        memberId,
-        get stateHash() {
-          return backend.stateHash;
-        },
-        get isQuarantined() {
-          return !parts.quarantine.doesHashCount;
-        },
-        diverged: (index, sound) => parts.quarantine.diverged(index, sound),
-        replaced: () => parts.quarantine.replaced(),
-        undecided: () => this.raiseCorrupt(0n),
-      },
+      { ...parts, undecided: () => this.raiseCorrupt(0n), proposeBeginning: () => this.#proposeEmptyCheckpoint() },
       { every, everyMs },
     );
     const view: CompactorView = {
@@ -140,7 +127,8 @@ export class BackgroundJobs {
       [{ tick: (now) => this.#autoDefrag?.tick(now) }, 'runs as a follower'],
       [this.#quotaWarning, 'runs'],
       [this.corruption, 'waits'],
-      [this.divergence, 'waits'],
+      [{ tick: (now) => this.divergence.tickAll(now) }, 'waits'],
+      [{ tick: (now) => this.divergence.tickSelf(now) }, 'runs'],
     ];
   }
 
@@ -162,6 +150,12 @@ export class BackgroundJobs {
         done();
       },
     });
+  }
+
+  /** Every etcd and every earlier release applies this entry without a change, whatever the alarms and permissions are. */
+  #proposeEmptyCheckpoint(): void {
+    const body = LeaseCheckpointRequest.encode({ checkpoints: [] });
+    this.#parts.proposer.propose(InternalKind.LEASE_CHECKPOINT, body, { ok: () => {}, fail: () => {} });
   }
 
   #alarm(request: AlarmArgs, done: Completion<unknown>): void {

@@ -1,60 +1,91 @@
 import { hex } from '../../../base/util/bytes/hex.js';
-import type { Logger } from '../../../base/util/interfaces/log.js';
-import type { PeerHub, PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
-import type { Raft } from '../../raft/index.js';
-import type { HashPoint } from './hash-trail.js';
-import { HashTrail, isConfirmed, judge } from './hash-trail.js';
+import { majority } from '../../../base/util/majority.js';
+import type { PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { ContentHashParts } from './content-hash.js';
+import { ContentHash, mustBegin } from './content-hash.js';
+import type { Trails, Verdict } from './hash-trail.js';
+import { confirmedIndex, HashTrail, judge } from './hash-trail.js';
+import type { Quarantine } from './quarantine.js';
 
-/** Version of the state hash. Hashes of different versions must not be compared. */
+/** Version of the hashes. Hashes of different versions must not be compared. */
 const FORMAT = 1;
+/** A member compares itself once in so many of the leader's intervals. */
+const OWN_INTERVALS = 3;
+/** First pause after a comparison that has not covered the entry in doubt, ms. It doubles up to the leader's interval. */
+const RETRY_MS = 100;
 
-export interface DivergenceView {
-  readonly raft: Raft;
-  readonly hub: PeerHub;
-  readonly log: Logger;
-  readonly memberId: bigint;
-  /** Hash after the entry being applied; -1 if unknown. */
-  readonly stateHash: number;
-  readonly isQuarantined: boolean;
-  /** Called when this member's state differs from the majority's. @param sound members of the majority */
-  diverged(index: number, sound: readonly bigint[]): void;
+type Report = ResponseOf<'state-hashes'>;
+
+/** What the members that have responded say of their states, this member included. */
+type Reports = ReadonlyMap<bigint, Report>;
+
+export interface DivergenceParts extends ContentHashParts, Pick<MemberParts, 'env' | 'raft' | 'hub' | 'memberId'> {
+  readonly quarantine: Pick<Quarantine, 'hasPublished' | 'doesHashCount' | 'diverged' | 'confirmed' | 'replaced'>;
   /** Called when no majority has the same state. */
-  undecided(index: number): void;
-  /** Called when a snapshot has replaced this member's state. */
-  replaced(): void;
+  readonly undecided: () => void;
+  /** Proposes the entry at which all members begin a content hash. */
+  readonly proposeBeginning: () => void;
 }
 
 /**
- * Detects members whose state differs although they applied the same entries (DESIGN.md, "Quota, alarms and divergence").
- * Each member records its state's hash at the same indexes, and the leader compares them. The hashes are exchanged outside
- * of the log, which thus holds only entries that etcd knows.
+ * Detects members whose state differs although they applied the same entries (DESIGN.md, "The comparison of members"). The leader judges
+ * all members at the spaced points of their trails. Each member also judges itself at the most recent entries, which needs no further writes.
  */
 export class Divergence {
-  readonly #view: DivergenceView;
+  readonly #parts: DivergenceParts;
   readonly #everyMs: number;
   readonly #off: boolean;
   readonly #trail: HashTrail;
-  #nextCheck = 0;
-  #asking = false;
+  readonly #content: ContentHash;
+  /** When to judge all members next, if this member leads. */
+  #allAt = 0;
+  #isJudgingAll = false;
+  #selfAt: number;
+  #isJudgingSelf = false;
+  /** The index that a verdict on this member must still cover, or null. After a start, any verdict will do. */
+  #inDoubt: number | null = 0;
+  #retryMs = RETRY_MS;
+  #beginAt = 0;
+  #beginMs: number;
+  /** The members that were told the hashes of the present state. A verdict of any other is about a state that was replaced since. */
+  readonly #told = new Set<bigint>();
 
   /** @param options.everyMs 0: never compares */
-  constructor(view: DivergenceView, options: { every: number; everyMs: number }) {
-    this.#view = view;
+  constructor(parts: DivergenceParts, options: { every: number; everyMs: number }) {
+    this.#parts = parts;
     this.#everyMs = options.everyMs;
     this.#off = options.everyMs === 0;
     this.#trail = new HashTrail(options.every);
+    this.#content = new ContentHash(parts, options.every);
+    this.#selfAt = parts.env.clock.now() + OWN_INTERVALS * options.everyMs;
+    this.#beginMs = options.everyMs;
+  }
+
+  /** Whether this member's state can be compared at all. A snapshot of an etcd has no hash. */
+  get hasHash(): boolean {
+    return this.#parts.backend.stateHash >= 0 || this.#content.hasBegun;
   }
 
   applied(index: number): void {
-    if (this.#off || !this.#trail.wants(index)) return;
-    const { stateHash } = this.#view;
+    if (this.#off) return;
+    const { stateHash } = this.#parts.backend;
     if (stateHash >= 0) this.#trail.note(index, stateHash);
+    this.#content.applied(index);
+  }
+
+  /** Called within the apply of an entry of `proposeBeginning`. */
+  beginContentHash(index: number): void {
+    if (!this.#off) this.#content.begin(index, () => this.compareSoon());
   }
 
   /** Called when a snapshot has replaced this member's state. */
   replaced(): void {
     this.#trail.clear();
-    this.#view.replaced();
+    this.#content.replaced();
+    this.#told.clear();
+    this.applied(this.#parts.backend.appliedIndex);
+    this.#parts.quarantine.replaced();
   }
 
   /**
@@ -62,76 +93,162 @@ export class Divergence {
    * verdict covers that entry. It never waits or throws.
    */
   compareSoon(): void {
-    this.#nextCheck = 0;
+    this.#inDoubt = this.#parts.raft.commitIndex;
+    this.#retryMs = RETRY_MS;
+    this.#selfAt = 0;
   }
 
-  tick(now: number): void {
-    const { raft } = this.#view;
-    if (this.#off || now < this.#nextCheck || this.#asking || !raft.isLeader) return;
-    this.#nextCheck = now + this.#everyMs;
-    this.#asking = true;
-    this.#ask((trails, quarantined) => {
-      this.#asking = false;
-      this.#judge(trails, quarantined);
+  /** Judges this member, when that is due. */
+  tickSelf(now: number): void {
+    const { env, quarantine } = this.#parts;
+    // Until it has published itself, the member may be replaying the log of other voters than today's.
+    if (this.#off || now < this.#selfAt || this.#isJudgingSelf || !quarantine.hasPublished) return;
+    this.#selfAt = now + OWN_INTERVALS * this.#everyMs;
+    this.#isJudgingSelf = true;
+    this.#ask({ withRecent: true }, (reports) => {
+      this.#isJudgingSelf = false;
+      this.#judgeSelf(reports);
+      if (this.#inDoubt === null) return;
+      this.#selfAt = Math.min(this.#selfAt, env.clock.now() + this.#retryMs);
+      this.#retryMs = Math.min(2 * this.#retryMs, this.#everyMs);
     });
   }
 
-  /** Calls back with whether a majority of the voters has this member's hash at `index` or later. */
-  compare(index: number, cb: (agrees: boolean) => void): void {
-    this.#ask((trails, quarantined) => {
-      const own = this.#trail.points().filter(([at]) => at >= index);
-      cb(isConfirmed(own, trails, this.#view.raft.confState.voters, quarantined));
+  /** Judges all members, when that is due and this member leads. */
+  tickAll(now: number): void {
+    const { raft } = this.#parts;
+    if (this.#off || now < this.#allAt || this.#isJudgingAll || !raft.isLeader) return;
+    this.#allAt = now + this.#everyMs;
+    this.#isJudgingAll = true;
+    this.#ask({ withRecent: false }, (reports) => {
+      this.#isJudgingAll = false;
+      if (!raft.isLeader) return;
+      this.#judgeAll(reports);
+      this.#maybeBegin(reports);
     });
   }
 
-  /** Collects the points of all members that respond, and this member's, and notes which of them are in quarantine. */
-  #ask(cb: (trails: Map<bigint, readonly HashPoint[]>, quarantined: readonly bigint[]) => void): void {
-    const { raft, hub, memberId } = this.#view;
-    const { voters, learners } = raft.confState;
-    const others = [...voters, ...learners].filter((id) => id !== memberId);
-    const trails = new Map<bigint, readonly HashPoint[]>();
-    const quarantined = this.#view.isQuarantined ? [memberId] : [];
+  get #others(): bigint[] {
+    const { raft, memberId } = this.#parts;
+    return [...raft.confState.voters, ...raft.confState.learners].filter((id) => id !== memberId);
+  }
+
+  #ask(request: { readonly withRecent: boolean }, cb: (reports: Reports) => void): void {
+    const { hub, memberId } = this.#parts;
+    const others = this.#others;
+    const reports = new Map<bigint, Report>();
     // Read our own points last: the others may have been ahead of us when they answered.
-    const finish = (): void => cb(trails.set(memberId, this.#trail.points()), quarantined);
+    const finish = (): void => cb(reports.set(memberId, this.#report(request)));
     let left = others.length;
     if (left === 0) finish();
     for (const id of others) {
-      hub.request(id, 'state-hashes', {}, this.#everyMs, (err, response) => {
-        if (err === null && response?.format === FORMAT) trails.set(id, response.points);
-        if (response?.isQuarantined === true) quarantined.push(id);
+      hub.request(id, 'state-hashes', request, this.#everyMs, (err, response) => {
+        if (err === null && response?.format === FORMAT) reports.set(id, response);
         if (--left === 0) finish();
       });
     }
   }
 
-  #judge(trails: Map<bigint, readonly HashPoint[]>, quarantined: readonly bigint[]): void {
-    const { raft, log, memberId } = this.#view;
+  #report(request: { readonly withRecent: boolean }): Report {
+    return {
+      format: FORMAT,
+      points: this.#trail.points(request),
+      isQuarantined: !this.#parts.quarantine.doesHashCount,
+      content: this.#content.report(request),
+    };
+  }
+
+  #judgeSelf(reports: Reports): void {
+    const { raft, log, memberId, quarantine, undecided } = this.#parts;
     const { voters } = raft.confState;
-    const verdict = judge(trails, voters, quarantined);
-    if (verdict === null || !raft.isLeader) return;
-    const { index, diverged, undecided } = verdict;
-    if (undecided) return this.#view.undecided(index);
+    const quarantined = quarantinedAmong(reports);
+    const kinds = comparableTrails(reports, memberId).map((trails) => atIndexesOf(memberId, trails));
+    const verdicts = kinds.flatMap((trails) => judge(trails, voters, quarantined) ?? []);
+    const own = verdicts.find(({ diverged }) => diverged.includes(memberId));
+    if (own !== undefined) {
+      this.#inDoubt = null;
+      return quarantine.diverged(own.index, this.#announce(own));
+    }
+    if (raft.isLeader && quarantine.doesHashCount && verdicts.some((verdict) => verdict.undecided)) undecided();
+    const confirmed = Math.max(
+      ...kinds.map((trails) => confirmedIndex(trails.get(memberId) ?? [], trails, voters, quarantined)),
+    );
+    quarantine.confirmed(confirmed);
+    if (this.#inDoubt === null || confirmed < this.#inDoubt) return;
+    this.#inDoubt = null;
+    if (reports.size > 1) log.info('a majority has the same state as this member', { 'applied-index': confirmed });
+  }
+
+  #judgeAll(reports: Reports): void {
+    const { raft, hub, memberId, quarantine, undecided } = this.#parts;
+    for (const trails of comparableTrails(reports, memberId)) {
+      const verdict = judge(trails, raft.confState.voters, quarantinedAmong(reports));
+      if (verdict === null) continue;
+      if (verdict.undecided) return undecided();
+      const { index, diverged } = verdict;
+      const sound = this.#announce(verdict);
+      const told = { format: FORMAT, index, sound: sound.map(String) };
+      for (const id of diverged) if (id !== memberId) hub.request(id, 'diverged', told, this.#everyMs, () => {});
+      if (diverged.includes(memberId)) quarantine.diverged(index, sound);
+    }
+  }
+
+  /** Logs a verdict. @returns the voters that it does not name */
+  #announce({ index, diverged }: Verdict): bigint[] {
+    const { raft, log } = this.#parts;
     log.error('members have different states after the same entries', {
       'applied-index': index,
       diverged: diverged.map(hex).join(' '),
     });
-    const sound = voters.filter((id) => !diverged.includes(id));
-    for (const id of diverged) {
-      if (id === memberId) continue;
-      const told = { format: FORMAT, index, sound: sound.map(String) };
-      this.#view.hub.request(id, 'diverged', told, this.#everyMs, () => {});
-    }
-    if (diverged.includes(memberId)) this.#view.diverged(index, sound);
+    return raft.confState.voters.filter((id) => !diverged.includes(id));
   }
 
-  onStateHashes(_request: object, reply: PeerResponder<ResponseOf<'state-hashes'>>): void {
-    reply(null, { format: FORMAT, points: this.#trail.points(), isQuarantined: this.#view.isQuarantined });
+  /** Makes all members begin a content hash, if that is needed for a verdict, and no etcd runs among them. */
+  #maybeBegin(reports: Reports): void {
+    const { env, raft, hub, proposeBeginning } = this.#parts;
+    const { voters } = raft.confState;
+    const now = env.clock.now();
+    if (now < this.#beginAt || this.#others.some((id) => hub.runsEtcd(id) && hub.activeSince(id) >= 0)) return;
+    if (voters.filter((id) => reports.get(id)?.content !== undefined).length < majority(voters.length)) return;
+    const contents = [...reports.values()].flatMap(({ content }) => content ?? []);
+    if (mustBegin(contents)) {
+      // Each beginning makes all members read their keys, so one member whose scans keep failing must cause ever fewer.
+      this.#beginAt = now + this.#beginMs;
+      this.#beginMs *= 2;
+      proposeBeginning();
+    } else if (reports.size > this.#others.length && !contents.some(({ isScanning }) => isScanning)) {
+      this.#beginMs = this.#everyMs;
+    }
+  }
+
+  onStateHashes({ withRecent }: RequestOf<'state-hashes'>, reply: PeerResponder<Report>, from: bigint): void {
+    if (withRecent !== true) this.#told.add(from);
+    reply(null, this.#report({ withRecent: withRecent === true }));
   }
 
   onDiverged({ format, index, sound }: RequestOf<'diverged'>, reply: PeerResponder<object>, from: bigint): void {
+    const { raft, quarantine } = this.#parts;
     reply(null, {});
-    // Ignore a verdict on a state that was replaced meanwhile, and a verdict that does not come from our leader.
-    if (from !== this.#view.raft.leader || format !== FORMAT || this.#off) return;
-    if (this.#trail.at(index) !== undefined) this.#view.diverged(index, sound.map(BigInt));
+    if (from !== raft.leader || !this.#told.has(from) || format !== FORMAT || this.#off) return;
+    quarantine.diverged(index, sound.map(BigInt));
   }
+}
+
+function quarantinedAmong(reports: Reports): bigint[] {
+  return [...reports].filter(([, { isQuarantined }]) => isQuarantined === true).map(([id]) => id);
+}
+
+/** Returns the trails of the state hashes, and those of the content hashes that began at the same entry as that of the member `own`. */
+function comparableTrails(reports: Reports, own: bigint): Trails[] {
+  const since = reports.get(own)?.content?.since;
+  return [
+    new Map([...reports].map(([id, { points }]) => [id, points])),
+    new Map([...reports].map(([id, { content }]) => [id, content?.since === since ? (content?.points ?? []) : []])),
+  ];
+}
+
+/** Keeps only the indexes at which one member has a point, so that a verdict on other members at a later index hides none on this one. */
+function atIndexesOf(member: bigint, trails: Trails): Trails {
+  const indexes = new Set(trails.get(member)?.map(([index]) => index));
+  return new Map([...trails].map(([id, points]) => [id, points.filter(([index]) => indexes.has(index))]));
 }

@@ -1,55 +1,77 @@
 import { majority } from '../../../base/util/majority.js';
 
-/** Hash of the replicated state (storage/backend/state-hash.ts) after the entry at `index`. */
+/** Hash of the replicated state after the entry at `index`. */
 export type HashPoint = readonly [index: number, hash: number];
+
+/** The points of each member that has responded. */
+export type Trails = ReadonlyMap<bigint, readonly HashPoint[]>;
 
 const PER_LEVEL = 64;
 /** Spacing of a level's points, relative to the level below. */
 const STEP = 64;
 const LEVELS = 3;
 
-/**
- * State hashes at past indexes. Every member picks the same indexes: dense for recent entries, and sparse for older entries. So a
- * member that lags still has some indexes in common with the others.
- */
-export class HashTrail {
-  readonly #every: number;
-  #levels: HashPoint[][] = [];
+/** The last points at the multiples of one spacing. It allocates nothing, since each applied entry adds a point. */
+class Level {
+  readonly #apart: number;
+  /** 0 marks a free slot. */
+  readonly #indexes = new Float64Array(PER_LEVEL);
+  readonly #hashes = new Uint32Array(PER_LEVEL);
 
-  /** @param every entries between two points */
-  constructor(every: number) {
-    this.#every = every;
-    this.clear();
+  constructor(apart: number) {
+    this.#apart = apart;
   }
 
-  wants(index: number): boolean {
-    return index % this.#every === 0;
+  /** @returns whether the index belongs to this level */
+  note(index: number, hash: number): boolean {
+    if (index % this.#apart !== 0) return false;
+    const slot = (index / this.#apart) % PER_LEVEL;
+    this.#indexes[slot] = index;
+    this.#hashes[slot] = hash;
+    return true;
+  }
+
+  points(): HashPoint[] {
+    const points: HashPoint[] = [];
+    for (let slot = 0; slot < PER_LEVEL; slot++) {
+      const index = this.#indexes[slot]!;
+      if (index > 0) points.push([index, this.#hashes[slot]!]);
+    }
+    return points;
+  }
+
+  clear(): void {
+    this.#indexes.fill(0);
+  }
+}
+
+/**
+ * Hashes at past indexes: at each of the most recent entries, and at spaced indexes, which are ever sparser for older entries. Every member
+ * picks the same indexes, so a member that lags still has some in common with the others.
+ */
+export class HashTrail {
+  readonly #recent = new Level(1);
+  readonly #spaced: readonly Level[];
+
+  /** @param every entries between the two newest spaced points */
+  constructor(every: number) {
+    this.#spaced = Array.from({ length: LEVELS }, (_, level) => new Level(every * STEP ** level));
   }
 
   note(index: number, hash: number): void {
-    let apart = this.#every;
-    for (const points of this.#levels) {
-      if (index % apart !== 0) return;
-      points.push([index, hash]);
-      if (points.length > PER_LEVEL) points.shift();
-      apart *= STEP;
-    }
+    this.#recent.note(index, hash);
+    for (const level of this.#spaced) if (!level.note(index, hash)) return;
   }
 
-  /** All points, by ascending index. */
-  points(): HashPoint[] {
-    const all = new Map(this.#levels.flat());
-    return [...all].sort((a, b) => a[0] - b[0]);
-  }
-
-  at(index: number): number | undefined {
-    for (const points of this.#levels) for (const [at, hash] of points) if (at === index) return hash;
-    return undefined;
+  /** Returns the points by ascending index. */
+  points({ withRecent }: { readonly withRecent: boolean }): HashPoint[] {
+    const levels = withRecent ? [this.#recent, ...this.#spaced] : this.#spaced;
+    return [...new Map(levels.flatMap((level) => level.points()))].sort((a, b) => a[0] - b[0]);
   }
 
   /** Forgets all points, after the state was replaced by a snapshot. */
   clear(): void {
-    this.#levels = Array.from({ length: LEVELS }, () => []);
+    for (const level of [this.#recent, ...this.#spaced]) level.clear();
   }
 }
 
@@ -68,11 +90,7 @@ export interface Verdict {
  * @param quarantined members whose hashes decide nothing, since they are known to have differed
  * @returns null if no difference was found
  */
-export function judge(
-  trails: ReadonlyMap<bigint, readonly HashPoint[]>,
-  voters: readonly bigint[],
-  quarantined: readonly bigint[] = [],
-): Verdict | null {
+export function judge(trails: Trails, voters: readonly bigint[], quarantined: readonly bigint[] = []): Verdict | null {
   const quorum = majority(voters.length);
   const byIndex = new Map<number, Map<bigint, number>>();
   for (const [id, points] of trails) {
@@ -102,17 +120,18 @@ export function judge(
 }
 
 /**
- * Whether a majority of the voters has the hash of one of the points `own`, and that majority includes a member that is not in quarantine.
- * So a member never clears itself.
+ * Returns the highest index at which a majority of the voters has the hash of the points `own`, or -1. That majority must include a
+ * member that is not in quarantine, so a member never clears itself.
  */
-export function isConfirmed(
+export function confirmedIndex(
   own: readonly HashPoint[],
-  trails: ReadonlyMap<bigint, readonly HashPoint[]>,
+  trails: Trails,
   voters: readonly bigint[],
   quarantined: readonly bigint[],
-): boolean {
-  return own.some(([index, hash]) => {
+): number {
+  const confirmed = own.findLast(([index, hash]) => {
     const agreeing = voters.filter((id) => trails.get(id)?.some((point) => point[0] === index && point[1] === hash));
     return agreeing.length >= majority(voters.length) && agreeing.some((id) => !quarantined.includes(id));
   });
+  return confirmed?.[0] ?? -1;
 }

@@ -8,8 +8,6 @@ import type { Tickable } from '../replication/ticker.js';
 import { AlarmType } from '../state/alarms.js';
 import { askOthers, divergedReason, mayRebuild, stopDiverged } from './divergence-repair.js';
 
-/** First interval between two comparisons with the peers, ms. It doubles up to the interval of the leader's comparisons. */
-const COMPARE_MS = 100;
 /** Interval at which a member that waits for its rebuild asks whether the other voters have a quorum, ms. */
 const ASK_MS = 2000;
 const LOG_EVERY_MS = 60_000;
@@ -35,10 +33,7 @@ export interface QuarantineParts
   readonly successors: Successors;
   /** It is closed once the member stops. */
   readonly proposer: { readonly open: boolean };
-  /** Calls back with whether a majority of the voters has this member's hash at `index` or later. */
-  readonly compare: (index: number, cb: (agrees: boolean) => void) => void;
-  /** Proposes an entry that changes nothing. */
-  readonly proposeFiller: () => void;
+  readonly divergence: () => { readonly hasHash: boolean; compareSoon(): void };
   /** Raises CORRUPT for this member, and calls back with whether the alarm is applied. */
   readonly raiseAlarm: (cb: (isRaised: boolean) => void) => void;
   /** Rejects all further requests, since the member is about to stop. */
@@ -62,8 +57,7 @@ export class Quarantine {
   #sound: readonly bigint[] = [];
   /** Hashes before this index prove nothing, since they may precede the divergence. It is null until this process has published itself. */
   #compareFrom: number | null = null;
-  #compareMs = COMPARE_MS;
-  #verifyAt = 0;
+  #isRaisingAlarm = false;
   #handOverAt = 0;
   #logAt = 0;
   #snapshotLogAt = 0;
@@ -82,6 +76,11 @@ export class Quarantine {
   /** While it is active, the member serves no client. */
   get isActive(): boolean {
     return this.#state !== 'sound';
+  }
+
+  /** Whether the entry that publishes this process is applied. */
+  get hasPublished(): boolean {
+    return this.#compareFrom !== null;
   }
 
   /** Whether this member's hash has a say in which state is right. */
@@ -128,8 +127,15 @@ export class Quarantine {
   /** Called when the entry that publishes this process is applied. Calls back once the member may serve. */
   published(cb: () => void): void {
     this.#compareFrom = this.#parts.raft.commitIndex;
-    if (this.isActive) this.#onSound = cb;
-    else cb();
+    if (!this.isActive) return cb();
+    this.#onSound = cb;
+    this.#parts.divergence().compareSoon();
+  }
+
+  /** Called when a majority of the voters has this member's hash at `index`. */
+  confirmed(index: number): void {
+    if (this.#state !== 'unverified' || this.#isOnlyVoter || !this.#parts.proposer.open) return;
+    if (this.#compareFrom !== null && index >= this.#compareFrom) this.#agreed();
   }
 
   /** Called at each verdict that this member's state differs. @param sound members of the majority */
@@ -151,6 +157,7 @@ export class Quarantine {
     this.#state = 'unverified';
     this.#askAt = null;
     this.#note('');
+    this.#parts.divergence().compareSoon();
   }
 
   #note(reason: string | null): void {
@@ -166,7 +173,7 @@ export class Quarantine {
     // Until it has published itself, the member may be replaying the log of other voters than today's.
     if (this.#compareFrom === null) return;
     if (this.#askAt !== null && now >= this.#askAt) this.#stopIfOthersHaveQuorum();
-    if (now >= this.#verifyAt) this.#verify(this.#compareFrom);
+    if (!this.#isRaisingAlarm) this.#releaseIfNobodyCanJudge();
   }
 
   #handOver(now: number): void {
@@ -211,41 +218,27 @@ export class Quarantine {
     });
   }
 
-  #verify(from: number): void {
-    const { config, backend } = this.#parts;
+  #releaseIfNobodyCanJudge(): void {
+    const { config, divergence } = this.#parts;
     if (this.#isOnlyVoter) return this.#raiseAlarm();
     if (this.#state !== 'unverified') return;
-    // A snapshot of an etcd has no hash, so there is nothing to wait for.
-    if (backend.stateHash < 0 || config.tuning.stateHashCheckMs === 0) return this.#agreed();
-    this.#compare(from);
+    // A snapshot of an etcd has no hash, so there is nothing to wait for. The state that has differed must wait, even if it has lost its hash.
+    const isReplacedWithoutHash = this.#reason === '' && !divergence().hasHash;
+    if (isReplacedWithoutHash || config.tuning.stateHashCheckMs === 0) this.#agreed();
   }
 
   /** The only voter has no majority that could clear it, so it leaves the decision to the operator. */
   #raiseAlarm(): void {
     const { log, raiseAlarm } = this.#parts;
-    this.#verifyAt = Number.POSITIVE_INFINITY;
+    this.#isRaisingAlarm = true;
     raiseAlarm((isRaised) => {
-      this.#verifyAt = 0;
+      this.#isRaisingAlarm = false;
       if (!isRaised) return;
       log.error(
         'state has differed from the majority, and no other voter is left to check it, so this member has raised CORRUPT; ' +
           'restore a backup, or check the keys and accept them with "keelctl alarm disarm"',
       );
       this.#release();
-    });
-  }
-
-  #compare(from: number): void {
-    const { env, config, raft, compare, proposeFiller } = this.#parts;
-    const { stateHashEvery, stateHashCheckMs } = config.tuning;
-    this.#verifyAt = Number.POSITIVE_INFINITY;
-    compare(from, (agrees) => {
-      this.#verifyAt = env.clock.now() + this.#compareMs;
-      this.#compareMs = Math.min(2 * this.#compareMs, stateHashCheckMs);
-      if (this.#state !== 'unverified') return;
-      if (agrees) return this.#agreed();
-      // Members record their hashes only at some indexes, and an idle cluster would never reach the next one.
-      for (let left = stateHashEvery - (raft.commitIndex % stateHashEvery); left > 0; left--) proposeFiller();
     });
   }
 

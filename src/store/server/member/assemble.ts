@@ -247,8 +247,7 @@ function makeControl(
     ...base,
     proposer,
     refuseRequests,
-    compare: (index, cb) => jobs.divergence.compare(index, cb),
-    proposeFiller: () => publisher.propose(),
+    divergence: () => jobs.divergence,
     raiseAlarm: (cb) => {
       // If the operator accepts this state, it begins another lineage of writes, as after --force-new-cluster.
       backup?.leaveHistory();

@@ -65,8 +65,8 @@ export interface ApplierParts {
   readonly quota: Quota;
   /** Applies a configuration change to raft and the members, and completes its proposal. */
   readonly confChanges: { apply(entry: Entry): void };
-  /** Notified after each entry, before the whole batch is applied. */
-  readonly divergence: { applied(index: number): void };
+  /** `applied` is called after each entry, before the whole batch is applied. */
+  readonly divergence: { applied(index: number): void; beginContentHash(index: number): void };
   /** Notified after each batch of entries is applied. It is absent without --backup-url. */
   readonly backup?: { applied(entries: readonly Entry[]): void } | null;
   readonly slowApplies: SlowApplies;
@@ -267,7 +267,7 @@ export class Applier {
         membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
         return undefined;
       },
-      [InternalKind.LEASE_CHECKPOINT]: ({ body }) => this.#checkpoint(body),
+      [InternalKind.LEASE_CHECKPOINT]: ({ body }, _pending, index) => this.#checkpoint(body, index),
       [InternalKind.DOWNGRADE_INFO_SET]: ({ body }) =>
         storeDowngrade(backend, clusterVersion, DowngradeInfoSetRequest.decode(body)),
       // Neither changes the state. Only an etcd writes them, and answers them itself.
@@ -324,8 +324,9 @@ export class Applier {
     });
   }
 
-  /** Applies lease checkpoints. Leases that are gone are skipped. */
-  #checkpoint(body: Buffer): undefined {
+  /** Applies lease checkpoints. Leases that are gone are skipped. An entry without any checkpoint begins a content hash. */
+  #checkpoint(body: Buffer, index: number): undefined {
+    if (body.length === 0) this.#parts.divergence.beginContentHash(index);
     const { decided } = this.#state.clusterVersion;
     const persist = decided !== null && compareVersions(decided, '3.6') >= 0;
     for (const { id, remainingTtl } of LeaseCheckpointRequest.decode(body).checkpoints) {

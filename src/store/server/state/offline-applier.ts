@@ -29,7 +29,7 @@ export function offlineApplier(clock: Clock, state: ReplicatedState, tokens: Tok
       proposals: { applied: () => undefined },
       quota: new Quota(Number.POSITIVE_INFINITY, { memberId: 0n, size: 0, proposeAlarm: () => {} }, alarms),
       confChanges: { apply: changeMembers },
-      divergence: { applied: () => {} },
+      divergence: { applied: () => {}, beginContentHash: () => {} },
       slowApplies: new SlowApplies(clock, nullLogger, Number.POSITIVE_INFINITY),
       agreement: { check: () => {} },
     },

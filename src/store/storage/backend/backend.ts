@@ -1,6 +1,7 @@
 import type { KvRow } from '../../../base/util/interfaces/env.js';
 import type { Bucket } from './bucket.js';
 import type { BackendError } from './errors.js';
+import type { StoredKeysHash } from './keys-hash.js';
 
 /**
  * Rows of the replicated state machine in etcd's buckets, with the index of the last entry applied to them.
@@ -134,6 +135,7 @@ export interface BackendPin {
   readonly rowCount: number;
   /** Hash of all applied changes; -1 if unknown (state-hash.ts). */
   readonly stateHash: number;
+  readonly keysHash?: StoredKeysHash | undefined;
   scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor;
   close(): void;
 }

@@ -1,6 +1,7 @@
 import type { KvBatch, KvRow } from '../../../base/util/interfaces/env.js';
 import { Bucket, PRIVATE_BUCKET } from './bucket.js';
 import { BackendError } from './errors.js';
+import type { StoredKeysHash } from './keys-hash.js';
 import { rowBytes, rowKey, sealed, unsealed } from './row.js';
 
 /*
@@ -30,6 +31,8 @@ export interface Counters {
   readonly rowCount: number;
   /** Running hash of the state (state-hash.ts); missing in stores of earlier versions. */
   readonly stateHash?: number;
+  /** Missing in most stores. An earlier release, which would not keep it up to date, drops it with its first flush. */
+  readonly keysHash?: StoredKeysHash | undefined;
 }
 
 export const FORMAT = 1;

@@ -5,6 +5,8 @@ export { BackendError } from './errors.js';
 export { MEMTABLE_BYTES_MAX } from './flusher.js';
 export type { Owner } from './keel-file.js';
 export { readKeelFile } from './keel-file.js';
+export type { KeysHash, StoredKeysHash } from './keys-hash.js';
+export { isStoredKeysHash } from './keys-hash.js';
 export { MemoryBackend } from './memory-backend.js';
 export { buildBackend, openBackend } from './open.js';
 export type { BackendOptions } from './options.js';

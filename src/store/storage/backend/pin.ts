@@ -6,7 +6,7 @@ import type { BackendError } from './errors.js';
 import { rowKey } from './row.js';
 import { UNKNOWN_HASH } from './state-hash.js';
 
-export type PinCounters = Pick<Counters, 'index' | 'term' | 'sizeInUse' | 'rowCount' | 'stateHash'>;
+export type PinCounters = Pick<Counters, 'index' | 'term' | 'sizeInUse' | 'rowCount' | 'stateHash' | 'keysHash'>;
 
 /**
  * Makes a pin of the snapshot of a store whose last flush has these counters.
@@ -19,7 +19,7 @@ export function pinStore(
   timers: Timers,
   onError: (err: BackendError) => BackendError,
 ): BackendPin {
-  const { index, term, sizeInUse, rowCount, stateHash } = counters;
+  const { index, term, sizeInUse, rowCount, stateHash, keysHash } = counters;
   return {
     index,
     term,
@@ -27,6 +27,7 @@ export function pinStore(
     sizeInUse,
     rowCount,
     stateHash: stateHash ?? UNKNOWN_HASH,
+    keysHash,
     scan: (bucket, gte, lt, options) => {
       const stored = snapshot.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt), ...options });
       return new MergeCursor(stored, [], timers, onError);

@@ -1,5 +1,6 @@
 import { putUint32 } from '../../../base/util/bytes/uint32.js';
 import type { IoCallback, KvBatch, KvStore } from '../../../base/util/interfaces/env.js';
+import type { BackendPin } from './backend.js';
 import type { Counters } from './counters.js';
 import { FORMAT, NOWHERE_GTE, NOWHERE_LT, putCounters } from './counters.js';
 import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';
@@ -70,12 +71,12 @@ export class StoreBuilder {
 
   /** Makes all rows durable, and then the counters. A store without counters is refused at open. The store stays open. */
   finish(
-    { index, term, stateHash }: { index: number; term: number; stateHash: number },
+    { index, term, stateHash, keysHash }: Pick<BackendPin, 'index' | 'term' | 'stateHash' | 'keysHash'>,
     cb: (err: Error | null, counters: Counters) => void,
   ): void {
     const { rowCount, sizeInUse } = this;
     const sizes = { sizeInUse, size: sizeInUse, rowCount };
-    const counters = { format: FORMAT, flush: 1, window: 1, index, term, ...sizes, stateHash };
+    const counters = { format: FORMAT, flush: 1, window: 1, index, term, ...sizes, stateHash, keysHash };
     const then = (step: () => void) => (err: Error | null) => (err === null ? step() : cb(err, counters));
     const writeCounters = (): void => {
       const batch = this.store.newBatch();

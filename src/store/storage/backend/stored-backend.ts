@@ -11,6 +11,7 @@ import type { AppliedState, Done } from './flusher.js';
 import { Flusher } from './flusher.js';
 import type { Owner } from './keel-file.js';
 import { checkOwner, KEEL_FORMAT, pinKeelFile, readKeelFile, writeKeelFile } from './keel-file.js';
+import { KeysHash } from './keys-hash.js';
 import type { Loaded } from './load.js';
 import { loadStore, openStore } from './load.js';
 import type { BackendOptions } from './options.js';
@@ -75,6 +76,7 @@ export class StoredBackend implements Backend {
   /** Bytes of the rows that were deleted since LevelDB last rewrote a range. */
   #deletedBytes = 0;
   #hash: StateHash;
+  #keysHash: KeysHash | null;
 
   /** Whether damage was already reported to onError. */
   #damaged = false;
@@ -100,6 +102,7 @@ export class StoredBackend implements Backend {
     this.#term = c.term;
     this.#confState = loaded.confState;
     this.#sizes = new Sizes(c);
+    this.#keysHash = c.keysHash ? new KeysHash(c.keysHash) : null;
     this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH);
     this.#reclaimer = new Reclaimer(this.#log, (deadBytes) => this.#checkRoom(deadBytes));
     this.#flusher = new Flusher(env, loaded, this.#overlay, options, {
@@ -145,6 +148,9 @@ export class StoredBackend implements Backend {
   get stateHash(): number {
     return this.#hash.open;
   }
+  get keysHash(): KeysHash | null {
+    return this.#keysHash;
+  }
   get overlayBytes(): number {
     return this.#overlay.bytes;
   }
@@ -188,6 +194,7 @@ export class StoredBackend implements Backend {
     const crc = rowCrc(bucket, key, value) | 0;
     this.#overlay.set(bucket, key, value, crc);
     this.#hash.put(bucket, key, value, crc);
+    if (bucket === Bucket.key) this.#keysHash?.put(crc);
     this.#written();
   }
 
@@ -360,6 +367,18 @@ export class StoredBackend implements Backend {
     this.#flusher.applied();
   }
 
+  /** Begins a new hash of the keys, within the apply of the entry at `index`. */
+  beginKeysHash(index: number): KeysHash {
+    this.#keysHash = new KeysHash({ since: index });
+    return this.#keysHash;
+  }
+
+  /** Adds the hash of the rows as they were at the beginning. Only then is the hash stored, and sent with snapshots. */
+  completeKeysHash(hash: KeysHash, base: number): void {
+    hash.base = base;
+    if (hash === this.#keysHash && this.#closing === null && !this.#swapping) this.#flusher.applied();
+  }
+
   endLocal(): void {
     this.setApplied(this.#index, this.#term);
   }
@@ -376,6 +395,7 @@ export class StoredBackend implements Backend {
       size: this.#sizes.total,
       rowCount: this.#sizes.rowCount,
       stateHash: this.#hash.closed,
+      keysHash: this.#keysHash?.storedAt(this.#index),
     };
     return { counters, confState: this.#confState };
   }
@@ -522,6 +542,7 @@ export class StoredBackend implements Backend {
     this.#term = c.term;
     this.#confState = loaded.confState;
     this.#sizes = new Sizes(c);
+    this.#keysHash = c.keysHash ? new KeysHash(c.keysHash) : null;
     this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH);
     if (this.#full) {
       this.#full = false;

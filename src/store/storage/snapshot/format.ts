@@ -1,6 +1,7 @@
 import { update } from '../../../base/util/bytes/crc32c.js';
 import { putUint32, uint32 } from '../../../base/util/bytes/uint32.js';
-import { BUCKET_MAX } from '../backend/index.js';
+import type { StoredKeysHash } from '../backend/index.js';
+import { BUCKET_MAX, isStoredKeysHash } from '../backend/index.js';
 import { continueCrc, rowCrc } from '../backend/row.js';
 import { SnapshotError } from './errors.js';
 
@@ -35,6 +36,7 @@ export interface SnapshotHeader {
   readonly rowCount: number;
   /** Hash of all changes applied by the sender; -1 if unknown. */
   readonly stateHash: number;
+  readonly keysHash?: StoredKeysHash | undefined;
 }
 
 export interface SnapshotTotals {
@@ -171,6 +173,7 @@ export function encodeHeader(h: SnapshotHeader): Buffer[] {
     sizeInUse: h.sizeInUse,
     rowCount: h.rowCount,
     stateHash: h.stateHash,
+    keysHash: h.keysHash,
   };
   return [MAGIC, version, Buffer.from(JSON.stringify(json))];
 }
@@ -184,6 +187,7 @@ export function decodeHeader(payload: Buffer): SnapshotHeader {
   let json: { [name in 'index' | 'term' | 'sizeInUse' | 'rowCount']: number } & {
     confState?: string;
     stateHash?: number;
+    keysHash?: unknown;
   };
   try {
     json = { ...JSON.parse(payload.toString('utf8', MAGIC.length + 4)) };
@@ -193,9 +197,10 @@ export function decodeHeader(payload: Buffer): SnapshotHeader {
   for (const name of ['index', 'term', 'sizeInUse', 'rowCount'] as const) {
     if (!Number.isSafeInteger(json[name]) || json[name] < 0) throw format(`the header's ${name} is invalid`);
   }
-  const { index, term, sizeInUse, rowCount, confState } = json;
+  const { index, term, sizeInUse, rowCount, confState, keysHash } = json;
   const stateHash = json.stateHash ?? -1;
   if (!Number.isSafeInteger(stateHash)) throw format("the header's stateHash is invalid");
+  if (keysHash !== undefined && !isStoredKeysHash(keysHash)) throw format("the header's keysHash is invalid");
   if (confState !== undefined && typeof confState !== 'string') throw format("the header's confState is invalid");
   return {
     index,
@@ -204,6 +209,7 @@ export function decodeHeader(payload: Buffer): SnapshotHeader {
     sizeInUse,
     rowCount,
     stateHash,
+    ...(keysHash && { keysHash }),
   };
 }
 

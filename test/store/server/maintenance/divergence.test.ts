@@ -6,14 +6,14 @@ import { divergenceScenario } from '../../../../src/sim/selftest/scenarios/diver
 import type { MvccStore } from '../../../../src/store/mvcc/index.js';
 import type { MemberConfig } from '../../../../src/store/server/config.js';
 import type { HashPoint } from '../../../../src/store/server/maintenance/hash-trail.js';
-import { HashTrail, isConfirmed, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
+import { confirmedIndex, HashTrail, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
 import { DiskHarness } from '../../../sim/support/disk-harness.js';
 
 describe('HashTrail', () => {
   test('keeps hashes densely for recent entries and sparsely for old ones', () => {
     const trail = new HashTrail(10);
-    for (let index = 1; index <= 100_000; index++) if (trail.wants(index)) trail.note(index, index * 2);
-    const points = trail.points();
+    for (let index = 1; index <= 100_000; index++) trail.note(index, index * 2);
+    const points = trail.points({ withRecent: false });
     expect(points.slice(-3)).toEqual([
       [99_980, 199_960],
       [99_990, 199_980],
@@ -21,10 +21,12 @@ describe('HashTrail', () => {
     ]);
     expect(points[0]?.[0]).toBeLessThan(60_000);
     expect(points.length).toBeLessThan(3 * 64);
-    expect(trail.at(99_990)).toBe(199_980);
-    expect(trail.at(99_995)).toBeUndefined();
+    expect(trail.points({ withRecent: true }).slice(-2)).toEqual([
+      [99_999, 199_998],
+      [100_000, 200_000],
+    ]);
     trail.clear();
-    expect(trail.points()).toEqual([]);
+    expect(trail.points({ withRecent: true })).toEqual([]);
   });
 });
 
@@ -301,7 +303,7 @@ describe('a member in quarantine', () => {
     ['is not cleared by another member in quarantine', [1n, 2n], [1n, 2n, 3n], [1n, 2n], false],
     ['is not cleared by a minority', [1n, 2n], [1n, 2n, 3n, 4n], [1n], false],
   ])('%s', (_, agreeing, voters, quarantined, isCleared) => {
-    expect(isConfirmed(point, trails(...agreeing), voters, quarantined)).toBe(isCleared);
+    expect(confirmedIndex(point, trails(...agreeing), voters, quarantined)).toBe(isCleared ? 10 : -1);
   });
 
   test('has no say in the verdict on another member', () => {

@@ -50,7 +50,7 @@ export function writeStore(
   return buildStore(env, `${newMemberFolder(config.dataDir)}/keel`, {
     database,
     skipped: [Bucket.members, Bucket.membersRemoved],
-    // Members are imported at different indexes, so no running hash of their writes could be compared.
+    // Members are imported at different indexes, so they compare a content hash instead (maintenance/content-hash.ts).
     stateHash: UNKNOWN_HASH,
     onRow: (_, bytes) => {
       written += bytes;
