@@ -69,7 +69,8 @@ async function restartEach(cluster: Cluster, rng: Rng, kind: Kind): Promise<void
 async function expectAgreement(cluster: Cluster): Promise<void> {
   const logs = () => cluster.members.map(({ process }) => process.log());
   const differences = () => logs().flatMap((log) => log.match(/.*different states.*/g) ?? []);
-  const haveAgreed = () => logs().every((log) => log.split('published local member').at(-1)!.includes('has the same state'));
+  const haveAgreed = () =>
+    logs().every((log) => log.split('published local member').at(-1)!.includes('has the same state'));
   await until(() => differences().length > 0 || haveAgreed(), 'the comparison of all members', 2 * PATIENCE_MS);
   expect(differences()).toEqual([]);
   expect(await ctl(cluster, 'alarm', 'list')).toBe('');

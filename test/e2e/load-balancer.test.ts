@@ -48,7 +48,7 @@ async function expectRecovery(fault: Fault, users: boolean, connect: (endpoint: 
   const writers = Object.entries(await connect(bind));
   const untilWorks = ([name, write]: (typeof writers)[number]) => until(write, name, PATIENCE_MS, PAUSE_MS);
 
-  // The start of a kube-apiserver writes so much that it must precede a divergence. A new HAProxy then brings all connections to m1.
+  // A new HAProxy brings all connections to m1.
   haproxy.kill('SIGKILL');
   await once(haproxy, 'exit');
   await fault.prepare?.(cluster);

@@ -159,9 +159,9 @@ export interface MemberTuning {
   readonly leaseRevokeRate: number;
   /** Interval between checkpoints of a lease, ms (etcd: 5 minutes) */
   readonly leaseCheckpointMs: number;
-  /** Entries between the indexes at which members hash their state (maintenance/divergence.ts). */
+  /** Entries between the indexes at which the leader compares the members (maintenance/divergence.ts). */
   readonly stateHashEvery: number;
-  /** Interval at which the leader compares the state hashes, ms; 0: never */
+  /** Interval at which the leader compares the members, ms; a member compares itself a third as often; 0: never */
   readonly stateHashCheckMs: number;
   readonly valueCacheBytes: number;
   /** Approximate number of keys that a transaction reads or deletes in one turn. */

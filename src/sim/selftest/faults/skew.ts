@@ -11,8 +11,7 @@ import { hasSkew, SKEW } from './skew-row.js';
 
 /**
  * Makes a member diverge: it applies an entry with an additional row, which no response shows. Its state hash must
- * reveal that; then the member stops, hands over leadership and is rebuilt. Only used where states are compared at each
- * entry: a rarer comparison might come after the end of the run.
+ * reveal that; then the member stops, hands over leadership and is rebuilt.
  */
 export const skew: FaultSpec = {
   name: 'skew',
@@ -21,7 +20,6 @@ export const skew: FaultSpec = {
   act(scene, _event, [node]) {
     const { member } = node;
     if (member === null || !node.ready || node.rotten || !scene.mayDamage(node)) return;
-    if (node.config.tuning.stateHashEvery !== 1) return;
     node.rotten = true;
     scene.cluster.skewedMember = member;
     const { backend, applier } = member.inside;

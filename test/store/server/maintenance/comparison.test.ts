@@ -110,27 +110,30 @@ const DIFFERENCES: Record<string, (inside: Inside) => void> = {
   "a role's access": ({ auth }) => auth.roleGrantPermission({ name: 'app', perm: range(READ, 'a', 'c') }),
 };
 
-describe.each(Object.entries(DIFFERENCES))('a difference in %s is found and repaired without further writes', (_, change) => {
-  test.each(['new', 'restored', 'imported'])('if an apply makes it in a cluster that is %s', (origin) => {
-    const harness = filled(defaultSeed(), { isRestored: origin === 'restored' });
-    if (origin === 'imported') {
-      importAll(harness);
-      harness.until(HALF_A_MINUTE, 'all members have read their keys', () => scansOf(harness) >= 3);
-    }
-    harness.cluster.run(harness.cluster.rng.between(2000, 17_000));
-    const node = harness.cluster.rng.pick(harness.nodes);
-    changeInApply(harness, node, change);
-    expectRepair(harness, node);
-  });
+describe.each(Object.entries(DIFFERENCES))(
+  'a difference in %s is found and repaired without further writes',
+  (_, change) => {
+    test.each(['new', 'restored', 'imported'])('if an apply makes it in a cluster that is %s', (origin) => {
+      const harness = filled(defaultSeed(), { isRestored: origin === 'restored' });
+      if (origin === 'imported') {
+        importAll(harness);
+        harness.until(HALF_A_MINUTE, 'all members have read their keys', () => scansOf(harness) >= 3);
+      }
+      harness.cluster.run(harness.cluster.rng.between(2000, 17_000));
+      const node = harness.cluster.rng.pick(harness.nodes);
+      changeInApply(harness, node, change);
+      expectRepair(harness, node);
+    });
 
-  test('if it is older than the import', () => {
-    const harness = filled(defaultSeed());
-    const node = harness.cluster.rng.pick(harness.nodes);
-    changeRows(harness, node, change);
-    importAll(harness);
-    expectRepair(harness, node);
-  });
-});
+    test('if it is older than the import', () => {
+      const harness = filled(defaultSeed());
+      const node = harness.cluster.rng.pick(harness.nodes);
+      changeRows(harness, node, change);
+      importAll(harness);
+      expectRepair(harness, node);
+    });
+  },
+);
 
 describe('an imported cluster', () => {
   function changeValue({ backend, mvcc }: Inside): void {

@@ -5,25 +5,21 @@ import { done, withEnv } from '../../../../src/tools/offline/env.js';
 import { PATIENCE_MS, until } from '../../time/until.js';
 import type { Cluster } from '../cluster.js';
 
-/** Members record their hashes at every 64th entry. */
-const HASH_INTERVAL = 64;
-
 /** Restarts a member whose store has a wrong row in place of the next entry, and writes at another member until it is in quarantine. */
 export async function diverge(cluster: Cluster, name: string): Promise<void> {
   await plantWrongRow(cluster, name);
   await writeUntilQuarantined(cluster, name);
 }
 
-/** The member serves afterwards, and has most of a hash interval left until the cluster can notice the row. */
+/** The member serves afterwards. The last of the three members is left stopped, so that no majority can find the row yet. */
 export async function plantWrongRow(cluster: Cluster, name: string): Promise<void> {
   // After a restart the member is a follower, so the next entry has the term of the last one.
   await cluster.stop(name);
   await cluster.restart(name);
   await until(async () => {
-    await putBeside(cluster, name);
-    const status = await cluster.client(name).status(PATIENCE_MS);
-    return status.ok && status.value.raftAppliedIndex % HASH_INTERVAL < 8;
-  }, 'the beginning of a hash interval');
+    const statuses = [...(await cluster.statuses(PATIENCE_MS)).values()];
+    return new Set(statuses.map(({ raftAppliedIndex }) => raftAppliedIndex)).size === 1;
+  }, 'all members have applied the same entries');
   await cluster.stop(name);
   await putBeside(cluster, name);
   await withEnv(async (env) => {
@@ -33,11 +29,13 @@ export async function plantWrongRow(cluster: Cluster, name: string): Promise<voi
     backend.setApplied(backend.appliedIndex + 1, backend.appliedTerm);
     await done<null>((cb) => backend.close((err) => cb(err, null)));
   });
+  await cluster.stop(cluster.names.at(-1)!);
   await cluster.restart(name);
 }
 
 export async function writeUntilQuarantined(cluster: Cluster, name: string): Promise<void> {
   const { process: member } = cluster.member(name);
+  await cluster.restart(cluster.names.at(-1)!);
   await until(async () => {
     await putBeside(cluster, name);
     return member.log().includes('state differs from the majority');
