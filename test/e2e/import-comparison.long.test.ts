@@ -94,7 +94,7 @@ const WAYS: Record<string, (cluster: Cluster, rng: Rng) => Promise<void>> = {
   },
   async 'by new members'(cluster, rng) {
     // Only a snapshot leaves a member without a state hash, and an etcd keeps 5000 entries in any case.
-    await putKeys(cluster, 'many', 5100);
+    await putKeys(cluster, 'many', 6100);
     for (const name of rng.shuffle(cluster.names)) {
       await replaceMember(cluster, name, `new-${name}`, 'keel');
       await write(cluster, rng);
@@ -120,6 +120,7 @@ test.each(DRAWS)(
     await write(cluster, rng);
     await WAYS[way]!(cluster, rng);
     await expectAgreement(cluster);
+    for (const { process } of cluster.members) expect(process.log()).toContain('read the keys to compare them');
 
     // The next comparison covers what Keel has applied, such as a new role of a user whose rows differ.
     await write(cluster, rng);
