@@ -55,6 +55,10 @@ export class Core {
   readonly reads = new ReadRounds();
   /** Leader: the target of a leadership transfer, or NONE. Proposals are rejected during a transfer. */
   leadTransferee: NodeId = NONE;
+  /** Leader: the target of the transfer must win without our vote. */
+  transfersWithoutOwnVote = false;
+  /** Follower: the pre-vote that we hold before such a transfer, with our last index at its start. */
+  transferPreVote: { readonly lastIndex: number; ticksLeft: number } | null = null;
   /** TimeoutNow arrived before committed configuration changes were applied, so we campaign once they are. */
   campaignWhenApplied = false;
   /** Leader: no configuration change may be proposed before this index is applied. */
@@ -176,6 +180,7 @@ export class Core {
     this.quickFailover.isLeaderDown = false;
     this.campaignWhenApplied = false;
     this.leadTransferee = NONE;
+    this.transferPreVote = null;
     this.pendingConfIndex = 0;
     this.leavingIndex = 0;
     this.mustReplicate = false;

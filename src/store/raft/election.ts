@@ -8,6 +8,7 @@ import { NONE, Role } from './types.js';
 
 /** A follower or a candidate starts an election when its timeout has passed (paper, Figure 2). */
 export function tickElection(r: Core): void {
+  if (r.transferPreVote !== null && --r.transferPreVote.ticksLeft === 0) r.transferPreVote = null;
   if (r.isSyncingVote) return;
   r.electionElapsed++;
   if (r.electionElapsed < r.electionTimeout) return;
@@ -44,6 +45,25 @@ function campaignPreVote(r: Core): void {
   countVote(r, r.id, true);
 }
 
+/**
+ * Asks the voters other than the leader whether they would elect us. A new term would end the leader's for good, and if one of them has
+ * just failed, the cluster would then wait for the leader's disk without a leader. So we stay its follower until a majority has responded.
+ */
+export function beginTransferPreVote(r: Core): void {
+  r.transferPreVote = { lastIndex: r.log.lastIndex, ticksLeft: r.config.electionTicks };
+  r.preVotes.clear();
+  r.preVotes.set(r.id, true);
+  askForVotes(r, MessageKind.PreVote, r.term + 1, { transfer: true });
+}
+
+function countTransferPreVote(r: Core, m: Message): void {
+  // A longer log shows that the leader has given up the transfer. Other voters may then have entries that we lack.
+  if (m.reject || m.term !== r.term + 1 || r.transferPreVote?.lastIndex !== r.log.lastIndex) return;
+  r.trace?.(`gets the pre-vote of ${name(m.from)}`);
+  r.preVotes.set(m.from, true);
+  if (r.tracker.voteResult(r.preVotes) === VoteResult.Won) maybeCampaign(r, { transfer: true });
+}
+
 /** Converts to candidate (paper, Figure 2): a new term, our own vote, a new timeout, and a request to each voter. */
 function campaign(r: Core, transfer: boolean): void {
   r.becomeCandidate();
@@ -53,7 +73,8 @@ function campaign(r: Core, transfer: boolean): void {
 
 function askForVotes(r: Core, kind: MessageKind, term: number, { transfer = false } = {}): void {
   for (const p of r.tracker.peers) {
-    if (p.id === r.id || p.isLearner) continue;
+    // A candidate knows no leader, so only the pre-vote of a transfer leaves one out.
+    if (p.id === r.id || p.id === r.leader || p.isLearner) continue;
     const m = r.message(kind, p.id);
     m.term = term;
     m.index = r.log.lastIndex;
@@ -84,6 +105,7 @@ function countVote(r: Core, from: NodeId, granted: boolean): void {
 
 /** Handles a response to our vote or pre-vote requests. */
 export function handleVoteResp(r: Core, m: Message): void {
+  if (r.role === Role.Follower && m.kind === MessageKind.PreVoteResp) return countTransferPreVote(r, m);
   // A vote from a slow disk may arrive after our timeout. It still counts, since a pre-vote changes neither term nor vote.
   const isLateVote = m.kind === MessageKind.VoteResp && !m.reject && r.role === Role.PreCandidate;
   if (isLateVote && r.votes.has(r.id)) r.resumeCampaign();
@@ -145,7 +167,9 @@ export function handleVote(r: Core, m: Message): void {
   if (grant) resp.term = m.term;
   resp.commit = r.log.committed;
   resp.logTerm = Math.max(r.log.term(resp.commit), 0);
-  r.send(resp);
+  // The pre-vote of a transfer also asks whether our disk works, so the response waits for the writes in flight.
+  if (isPre && m.isForTransfer) r.messagesAfterPersist.push(resp);
+  else r.send(resp);
   const candidateLacksEntries = isPre && isFree && !grant;
   if (candidateLacksEntries && r.quickFailover.skipTurn()) maybeCampaign(r);
 }

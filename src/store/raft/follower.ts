@@ -1,6 +1,6 @@
 import type { Core } from './core.js';
 import { name } from './core.js';
-import { maybeCampaign } from './election.js';
+import { beginTransferPreVote, maybeCampaign } from './election.js';
 import type { Message } from './message.js';
 import { MessageKind } from './message.js';
 import type { SnapshotMeta } from './types.js';
@@ -99,11 +99,12 @@ function maybeRestore(r: Core, s: SnapshotMeta): boolean {
   return true;
 }
 
-/** Campaigns at once, without a pre-vote: the leader hands over to us. */
+/** The leader hands over to us. We campaign at once, unless we must win without its vote. */
 export function handleTimeoutNow(r: Core, m: Message): void {
   if (r.role !== Role.Follower) return;
   r.trace?.(`is told by ${name(m.from)} to campaign`);
-  maybeCampaign(r, { transfer: true });
+  if (m.isWithoutLeaderVote) beginTransferPreVote(r);
+  else maybeCampaign(r, { transfer: true });
 }
 
 /** Notes whether clients watch or read here. The leader hears of the first client at once, since it may be holding entries back. */

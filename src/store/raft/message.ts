@@ -55,7 +55,7 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  * | Snap | | | snapshot; the data travels beside |
  * | Heartbeat | | min(match, the leader's) | readRound; session: the member's, once it is caught up |
  * | HeartbeatResp | if reject, index: the last stable entry known to match | the sender's | readRound, echoed; session; reject: entries may have been lost |
- * | TimeoutNow | | | |
+ * | TimeoutNow | | | isWithoutLeaderVote |
  * | ReadIndex | | | readId |
  * | ReadIndexResp | index: of the read | | readId, echoed |
  *
@@ -75,7 +75,7 @@ export class Message {
   reject: boolean;
   rejectHint: number;
   session: number;
-  /** The wire has one number whose meaning depends on the kind. Raft uses it only through the five accessors below. */
+  /** The wire has one number whose meaning depends on the kind. Raft uses it only through the accessors below. */
   context: number;
   snapshot: SnapshotMeta | null;
 
@@ -112,12 +112,20 @@ export class Message {
     this.context = Number(hasNoLocalClients);
   }
 
-  /** Vote: the leader has told the candidate to campaign, so the leader's lease does not forbid the vote. */
+  /** Vote and PreVote: the leader has told the candidate to campaign, so the leader's lease does not forbid the vote. */
   get isForTransfer(): boolean {
     return this.context === 1;
   }
   set isForTransfer(isForTransfer: boolean) {
     this.context = Number(isForTransfer);
+  }
+
+  /** TimeoutNow: the leader could not sync a vote in time. A peer that does not know this flag, such as etcd, campaigns at once. */
+  get isWithoutLeaderVote(): boolean {
+    return this.context === 1;
+  }
+  set isWithoutLeaderVote(isWithoutLeaderVote: boolean) {
+    this.context = Number(isWithoutLeaderVote);
   }
 
   /** Heartbeat and HeartbeatResp: the round of reads that the response confirms, or 0 for none. */

@@ -191,8 +191,9 @@ export class Raft {
   /**
    * Leader: transfers leadership to a voter (thesis 3.10). Proposals are rejected until the target leads or an election
    * timeout has passed.
+   * @param withoutOwnVote our disk is too slow for a vote, so the target campaigns only after a pre-vote among the other voters
    */
-  transferLeadership(target: NodeId): TransferResult {
+  transferLeadership(target: NodeId, { withoutOwnVote = false } = {}): TransferResult {
     const r = this.#core;
     if (r.role !== Role.Leader) return 'not-leader';
     const p = r.tracker.get(target);
@@ -200,6 +201,7 @@ export class Raft {
     if (target === r.id) return 'already-leader';
     if (r.leadTransferee === target) return 'started';
     r.leadTransferee = target;
+    r.transfersWithoutOwnVote = withoutOwnVote;
     // The transfer is abandoned at the next quorum check, one election timeout from now.
     r.electionElapsed = 0;
     r.trace?.(`hands over to ${name(target)}`);

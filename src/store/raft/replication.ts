@@ -134,5 +134,7 @@ export function sendHeartbeat(r: Core, p: Progress, round: number): void {
 export function sendTimeoutNow(r: Core, p: Progress): void {
   assert(p.id !== NONE && p.match === r.log.lastIndex, 'raft: leadership is handed to a member that lacks entries');
   r.trace?.(`tells ${name(p.id)} to campaign`);
-  r.send(r.message(MessageKind.TimeoutNow, p.id));
+  const m = r.message(MessageKind.TimeoutNow, p.id);
+  m.isWithoutLeaderVote = p.id === r.leadTransferee && r.transfersWithoutOwnVote;
+  r.send(m);
 }

@@ -266,7 +266,7 @@ export class Chaos {
         this.#confChange(step.a, step.b);
         break;
       case 'transfer':
-        this.cluster.leader()?.up.transferLeadership(member.id);
+        this.cluster.leader()?.up.transferLeadership(member.id, { withoutOwnVote: step.b % 2 === 1 });
         break;
       case 'release': {
         const raft = this.cluster.leader()?.up;

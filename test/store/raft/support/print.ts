@@ -58,6 +58,9 @@ export function printMessage(m: Message): string {
       add('commit', m.commit);
       add('round', m.context);
       break;
+    case MessageKind.TimeoutNow:
+      if (m.context !== 0) words.push('without-leader-vote');
+      break;
     case MessageKind.ReadIndex:
       words.push(`ctx=${m.context}`);
       break;

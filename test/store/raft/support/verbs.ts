@@ -20,7 +20,7 @@ type Verb = (s: Script, c: Command) => void;
  *   release N                   N sends all that it has held back
  *   clients N yes | no
  *   waits N of=M
- *   transfer N to=M
+ *   transfer N to=M [without-own-vote]
  *   peerdown N of=M, unreachable N of=M
  *   deliver FILTER, drop FILTER, duplicate FILTER, reverse FILTER, queue
  *   settle                      delivers all, and all that comes of it
@@ -125,7 +125,8 @@ export const VERBS: Record<string, Verb> = {
   },
 
   transfer(s, c) {
-    const result = s.cluster.get(c.id()).up.transferLeadership(BigInt(c.number('to', 0)));
+    const withoutOwnVote = c.words.includes('without-own-vote');
+    const result = s.cluster.get(c.id()).up.transferLeadership(BigInt(c.number('to', 0)), { withoutOwnVote });
     if (result !== 'started') s.say(result);
     s.pump();
   },
