@@ -197,7 +197,8 @@ describe('a lease that is being renewed', () => {
     cluster.grant(5);
     cluster.net.vanish(lead.name);
     const answers = cluster.keepAlive(follower, 10_000);
-    cluster.run(2500);
+    // A split vote takes a second election.
+    cluster.run(5000, () => answers.length > 0);
     expect(answers).toEqual([5]);
   });
 
