@@ -268,7 +268,12 @@ const upstream = [
 /** Keel 0.11.0 gave leadership to any voter that was ahead of a slow disk. */
 const elections: PlantedBug[] = [
   {
-    ...bug('successor-cannot-win', 'server/replication/disk-watch', '&& this.#winners.includes(id)', ''),
+    ...bug(
+      'successor-cannot-win',
+      'server/replication/placement/decide',
+      'reason.stuckAt && canWin(voter, facts.voters, reason)',
+      'reason.stuckAt',
+    ),
     layer: 'lasting',
   },
 ];

@@ -50,7 +50,7 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     name: 'placement-ignores-harm',
     breaks: "a hand-over for one member's clients slows those of most others",
     ...shownBy('one broken line does not send the leader abroad'),
-    edits: [{ file: `${FOLDER}/decide.js`, from: '|| harmsMost(leader, voter, voters)', to: '' }],
+    edits: [{ file: `${FOLDER}/decide.js`, from: '|| harmsMost(leader, successor, voters)', to: '' }],
   },
   {
     name: 'placement-blames-own-queue',
@@ -62,18 +62,18 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = [
     name: 'placement-overrules-operator',
     breaks: 'a leader that move-leader has chosen hands over',
     ...shownBy('a leader that the operator has chosen stays'),
-    edits: [{ file: `${FOLDER}/placement.js`, from: 'this.#chosenTerm === term', to: 'false' }],
+    edits: [{ file: `${FOLDER}/transfers.js`, from: 'this.#chosenTerm === raft.term', to: 'false' }],
   },
   {
     name: 'placement-cooldown-never-grows',
-    breaks: 'a wandering fault keeps an abandoned lease alive',
-    ...shownBy('an abandoned lease expires under a fault that follows the leader'),
+    breaks: 'a wandering fault moves leadership for ever',
+    ...shownBy('a fault that follows the leader moves it ever more rarely, and an abandoned lease expires'),
     edits: [{ file: `${FOLDER}/hand-over-cooldown.js`, from: '2 * this.#lengthMs', to: 'this.#lengthMs' }],
   },
   {
     name: 'placement-unannounced',
     breaks: 'calls that require a leader fail during a hand-over',
     ...shownBy('a degraded leader hands over once, to a sound member'),
-    edits: [{ file: `${FOLDER}/placement.js`, from: 'yield* this.#announce(cooldownMs);', to: '' }],
+    edits: [{ file: `${FOLDER}/transfers.js`, from: 'yield* this.#announce(cooldownMs);', to: '' }],
   },
 ];

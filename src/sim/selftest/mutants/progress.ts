@@ -17,9 +17,9 @@ const THIN = lasting(['thin-line'], { others: { 'bulk-writers': 1 } });
 const READERS = { others: { 'slow-readers': 1 }, loadMs: 3000 };
 
 const NO_HAND_OVER: Edit = {
-  file: 'store/server/replication/disk-watch.js',
-  from: 'raft.transferLeadership(target);',
-  to: '',
+  file: 'store/server/replication/placement/transfers.js',
+  from: 'this.#maybeAttempt(this.#forDisk(disk));',
+  to: ';',
 };
 
 /** Bugs that lose no data, and stop the cluster or a member on a slow line, a hanging disk or a silent host. */

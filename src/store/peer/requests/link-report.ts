@@ -18,7 +18,7 @@ export interface MeasuredLink extends RoundTrip {
 
 /** Response to the peer request `measure-links`. */
 export interface LinkReport {
-  /** False while the member is starting, stopping, on trial, or missing from its --members-file. */
+  /** False while the member is starting, stopping, in quarantine, on trial, or missing from its --members-file. */
   readonly mayLead: boolean;
   /** Whether the members exchange so much data that a leader could fill a thin uplink with it. */
   readonly sendsBulk: boolean;

@@ -64,7 +64,7 @@ export interface PeerRequests {
   echo: { request: { padding: Uint8Array }; response: Uint8Array };
   /** A follower tells the leader that one of its links has become slower, or was lost or restored. */
   'links-changed': { request: Empty; response: null };
-  /** The leader asks a voter to probe its links for `forMs`. */
+  /** The leader asks a voter how fit it is, and to probe its links for `forMs`, which may be 0. */
   'measure-links': { request: { forMs: number }; response: LinkReport };
   /** The leader announces a hand-over for speed. No member may begin another within `restMs`. */
   'hand-over': { request: { restMs: number }; response: null };

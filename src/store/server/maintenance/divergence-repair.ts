@@ -6,8 +6,8 @@ import type { MembersResponse } from '../../peer/index.js';
 import { ANONYMOUS, ask, isMembersResponse } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
 import { memberFolder } from '../data-dir/paths.js';
-import { handOver } from '../replication/hand-over.js';
 import type { MemberParts } from '../replication/parts.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import type { MemberRecord } from '../state/member-record.js';
 
@@ -100,11 +100,10 @@ export function askOthers(
 
 /** Transfers leadership and ends the process. The next start sets the store aside and rebuilds it (start/decide.ts). */
 export function stopDiverged(
-  parts: Pick<MemberParts, 'env' | 'config' | 'hub' | 'raft' | 'backend'>,
-  successor: bigint | undefined,
+  parts: Pick<MemberParts, 'env' | 'backend'> & { readonly transfers: Transfers },
   reason: string,
 ): void {
-  const { env, config, backend } = parts;
+  const { env, backend, transfers } = parts;
   // Flush first, since the start reads the members' URLs from the store.
-  handOver(parts, successor, config.electionMs, () => backend.flush(() => env.fatal(new DivergedError(reason))));
+  transfers.beforeStop(() => backend.flush(() => env.fatal(new DivergedError(reason))));
 }

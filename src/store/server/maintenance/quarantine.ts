@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/util/interfaces/log.js';
 import { bestEffort } from '../data-dir/damage.js';
 import { readNote, setNote } from '../data-dir/markers.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Successors } from '../replication/placement/successors.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import type { Tickable } from '../replication/ticker.js';
 import { AlarmType } from '../state/alarms.js';
 import { askOthers, divergedReason, mayRebuild, stopDiverged } from './divergence-repair.js';
@@ -30,7 +30,7 @@ export type Job = readonly [part: Tickable, inQuarantine: 'runs' | 'runs as a fo
 export interface QuarantineParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'membership' | 'alarms'> {
   readonly log: Logger;
-  readonly successors: Successors;
+  readonly transfers: Transfers;
   /** It is closed once the member stops. */
   readonly proposer: { readonly open: boolean };
   readonly divergence: () => { readonly hasHash: boolean; compareSoon(): void };
@@ -58,7 +58,6 @@ export class Quarantine {
   /** Hashes before this index prove nothing, since they may precede the divergence. It is null until this process has published itself. */
   #compareFrom: number | null = null;
   #isRaisingAlarm = false;
-  #handOverAt = 0;
   #logAt = 0;
   #snapshotLogAt = 0;
   #onSound: (() => void) | null = null;
@@ -168,28 +167,12 @@ export class Quarantine {
 
   tick(now: number): void {
     if (!this.isActive || !this.#parts.proposer.open) return;
-    if (this.#parts.raft.isLeader && now >= this.#handOverAt) this.#handOver(now);
+    this.#parts.transfers.request('quarantine');
     if (now >= this.#logAt && !this.#isOnlyVoter) this.#explain(now);
     // Until it has published itself, the member may be replaying the log of other voters than today's.
     if (this.#compareFrom === null) return;
     if (this.#askAt !== null && now >= this.#askAt) this.#stopIfOthersHaveQuorum();
     if (!this.#isRaisingAlarm) this.#releaseIfNobodyCanJudge();
-  }
-
-  #handOver(now: number): void {
-    const { raft, config } = this.#parts;
-    const successor = this.#successor();
-    if (successor === undefined) return;
-    raft.transferLeadership(successor);
-    // A transfer blocks proposals for an election timeout. Pause after it, since the successor may need an entry before it can campaign.
-    this.#handOverAt = now + 2 * config.electionMs;
-  }
-
-  #successor(): bigint | undefined {
-    const { env, successors } = this.#parts;
-    const ranked = successors.ranked();
-    // Without a verdict, the first of the ranking may be in quarantine too, and would hand leadership back for ever.
-    return ranked.find((id) => this.#sound.includes(id)) ?? env.rng.shuffle(ranked)[0];
   }
 
   #explain(now: number): void {
@@ -214,7 +197,7 @@ export class Quarantine {
       if (!haveQuorum) return;
       log.error('state differs from the majority; stopping, to be rebuilt at the next start', { reason: this.#reason });
       refuseRequests();
-      stopDiverged(this.#parts, this.#successor(), this.#reason);
+      stopDiverged(this.#parts, this.#reason);
     });
   }
 

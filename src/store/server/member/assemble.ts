@@ -17,15 +17,15 @@ import { Inspector } from '../reconcile/inspector.js';
 import { Reconciler } from '../reconcile/reconciler.js';
 import { TlsChange } from '../reconcile/tls-change.js';
 import { DiskWatch } from '../replication/disk-watch.js';
-import { handOver } from '../replication/hand-over.js';
 import { Leadership } from '../replication/leadership.js';
 import { LogCompactor } from '../replication/log-compactor.js';
 import { LogSyncs } from '../replication/log-syncs.js';
 import type { MemberParts } from '../replication/parts.js';
 import { PeerInbox } from '../replication/peer-inbox.js';
 import { PeerList } from '../replication/peer-list.js';
+import { LinkWatch } from '../replication/placement/link-watch.js';
 import { Placement } from '../replication/placement/placement.js';
-import { Successors } from '../replication/placement/successors.js';
+import { Transfers } from '../replication/placement/transfers.js';
 import { Proposals } from '../replication/proposals.js';
 import { Pump } from '../replication/pump.js';
 import { ReadIndexer } from '../replication/read-index.js';
@@ -98,7 +98,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
 
   const { applier, slowApplies, installer, leadership } = loop;
   const { agreement, gate, authCalls, proposer, reads, calls, deadlines, leases, traffic } = requests;
-  const { changes, versions, placement, jobs, quarantine } = control;
+  const { changes, versions, transfers, jobs, quarantine } = control;
   const member: Member = new Member(
     { ...opened, proposals: replication.proposals, applier, slowApplies, installer, leadership, agreement },
     {
@@ -117,7 +117,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       quota: jobs.quota,
       lifecycle,
       counting,
-      placement,
+      transfers,
       quarantine,
       traffic,
     },
@@ -137,11 +137,11 @@ function makeBase(opened: MemberParts, isQuarantined: () => boolean) {
   const { env, memberId } = opened;
   const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
-  const successors = new Successors(opened);
+  const linkWatch = new LinkWatch(opened);
   const syncs = new LogSyncs(env.clock);
   // A restored VM repeats the clock of an earlier start. An old entry must never pass for a proposal of this process.
   const ids = new RequestIds(memberId, env.crypto.randomBytes(5).readUIntBE(0, 5));
-  return { ...opened, log, waker, successors, syncs, ids, isQuarantined, clock: env.clock, wake: waker.wake };
+  return { ...opened, log, waker, linkWatch, syncs, ids, isQuarantined, clock: env.clock, wake: waker.wake };
 }
 
 /** Makes the queues in front of raft, the memory budget, and the sources from which a lagging follower catches up. */
@@ -242,9 +242,20 @@ function makeControl(
   const confChanges = new ConfChanges({ ...base, proposals, peers, removal, agreement }, config.maxLearners);
   const versions = new VersionMonitor({ ...base, proposer }, config);
 
+  // The leader
+  const mayLead = (): boolean =>
+    !config.trial &&
+    !quarantine.isActive &&
+    proposer.open &&
+    inspector.state === 'serving' &&
+    !isUnlisted(inspector.facts());
+  const transfers = new Transfers({ ...base, mayLead });
+  const placement = new Placement({ ...base, mayLead, transfers });
+
   // Background jobs, and the start of service
   const quarantine: Quarantine = new Quarantine({
     ...base,
+    transfers,
     proposer,
     refuseRequests,
     divergence: () => jobs.divergence,
@@ -276,13 +287,6 @@ function makeControl(
   const inspector = new Inspector({ ...base, changes, peers, publisher });
   const tlsChange = new TlsChange({ ...base, peers, inspector, removal });
   const reconciler = new Reconciler({ ...base, reads, changes, inspector, tlsChange });
-  const mayLead = (): boolean =>
-    !config.trial &&
-    !quarantine.isActive &&
-    proposer.open &&
-    inspector.state === 'serving' &&
-    !isUnlisted(inspector.facts());
-  const placement = new Placement({ ...base, mayLead });
 
   // Backup
   const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
@@ -301,6 +305,7 @@ function makeControl(
     finder,
     inspector,
     reconciler,
+    transfers,
     placement,
     backup,
     missedRestore,
@@ -319,6 +324,7 @@ function makeTimed(
     publisher,
     jobs,
     versions,
+    transfers,
     placement,
     reconciler,
     finder,
@@ -326,13 +332,13 @@ function makeTimed(
     missedRestore,
   }: Control,
 ) {
-  const { env, config, raft, mvcc, tokens, successors, wake } = base;
-  const { electionMs, heartbeatMs } = config;
-  const disk = new DiskWatch({ ...base, memory, placement });
+  const { env, config, raft, mvcc, tokens, wake } = base;
+  const { heartbeatMs } = config;
+  const disk = new DiskWatch({ ...base, memory });
   const early = new EarlyCampaign(base, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const stalls = new Stalls({ ...base, publisher });
   // If promoted, the member of `keel try` must be able to win an election, since its log may be the longest. It never acts as the leader.
-  const stepDown = { tick: () => handOver(base, successors.ranked()[0], electionMs, () => {}) };
+  const stepDown = { tick: () => transfers.request('trial') };
   const leading: Job[] = [[leases, 'waits'], ...jobs.all, [versions, 'waits'], [placement, 'runs as a follower']];
   const reconciling: Job[] = config.autoPromote || config.autoRejoin ? [[reconciler, 'runs as a follower']] : [];
   const all: Job[] = [
@@ -358,6 +364,7 @@ function makeTimed(
     // The memory budget resizes its pools before the disk watch reads them.
     [memory, 'runs'],
     [disk, 'runs'],
+    [{ tick: () => transfers.forDisk(disk) }, 'runs'],
     [{ tick: (now) => env.disk.guard?.tick(now) }, 'runs'],
     // The backup asks the gate itself, since it also acts between ticks.
     ...(backup === null ? [] : [[backup, 'runs'] as const]),
@@ -439,7 +446,7 @@ function makeInbox(
   base: Base,
   { proposals, memory, transfer }: Replication,
   { leases, traffic }: Requests,
-  { changes, removal, inspector, reconciler, jobs, backup, placement }: Control,
+  { changes, removal, inspector, reconciler, jobs, backup, placement, transfers }: Control,
   { ticker }: Timed,
 ): PeerInbox {
   const questions = new PeerQuestions({
@@ -452,10 +459,11 @@ function makeInbox(
     backup,
     traffic,
     placement,
+    transfers,
   });
   const backlogBytes = (): number => memory.pools.requests;
   return new PeerInbox(
-    { ...base, ticker, proposals, snapshots: transfer, removal, questions, linkWatch: placement.watch, backlogBytes },
+    { ...base, ticker, proposals, snapshots: transfer, removal, questions, backlogBytes },
     requestTimeoutMs(base.config),
   );
 }
@@ -463,7 +471,7 @@ function makeInbox(
 function makeLifecycle(
   base: Base,
   { refuseRequests }: Requests,
-  { publisher, peers, removal, inspector, backup, missedRestore }: Control,
+  { publisher, peers, removal, inspector, transfers, backup, missedRestore }: Control,
   { ticker }: Timed,
   { pump, compactor }: Loop,
 ): Lifecycle {
@@ -476,9 +484,10 @@ function makeLifecycle(
     peers,
     removal,
     refuseRequests,
+    transfers,
     backup,
     missedRestore,
-    depart: (cb) => depart({ ...base, inspector, removal }, cb),
+    depart: (cb) => depart({ ...base, inspector, removal, transfers }, cb),
   });
 }
 

@@ -1,10 +1,9 @@
 import type { PathGuard } from '../../../base/util/interfaces/env.js';
 import { PATH_LOST_TEXT } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
-import { handOver } from '../replication/hand-over.js';
 import type { LogCompactor } from '../replication/log-compactor.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Successors } from '../replication/placement/successors.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import type { Pump } from '../replication/pump.js';
 import type { Waker } from '../replication/waker.js';
 
@@ -13,7 +12,7 @@ const POLL_MS = 10;
 export interface LifecycleParts extends MemberParts {
   readonly log: Logger;
   readonly waker: Waker;
-  readonly successors: Successors;
+  readonly transfers: Transfers;
   readonly pump: Pump;
   readonly compactor: LogCompactor;
   readonly peers: { update(): void };
@@ -94,10 +93,10 @@ export class Lifecycle {
 
   #leave(): void {
     if (this.#isClosing) return;
-    const { successors, config, waker, backup } = this.#parts;
+    const { transfers, waker, backup } = this.#parts;
     this.#endRequests();
     const close = (): void => this.#close();
-    handOver(this.#parts, successors.ranked()[0], config.electionMs, () => (backup ? backup.stop(close) : close()));
+    transfers.beforeStop(() => (backup ? backup.stop(close) : close()));
     waker.wake();
   }
 

@@ -42,7 +42,7 @@ import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
-import type { Placement } from '../replication/placement/placement.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import type { Proposals } from '../replication/proposals.js';
 import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
 import type { AuthGate } from '../requests/auth-gate.js';
@@ -87,7 +87,7 @@ export interface MemberServices {
   readonly changes: Reconfiguration;
   readonly versions: VersionMonitor;
   readonly quota: Quota;
-  readonly placement: Placement;
+  readonly transfers: Transfers;
   readonly quarantine: Quarantine;
   readonly lifecycle: Lifecycle;
   readonly counting: CounterSources;
@@ -183,7 +183,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   get hasLeader(): boolean {
-    return !this.hasLostPath && (this.inside.raft.leader !== 0n || this.#services.placement.isHandingOver);
+    return !this.hasLostPath && (this.inside.raft.leader !== 0n || this.#services.transfers.isAnnounced);
   }
 
   get isLearner(): boolean {
@@ -399,7 +399,7 @@ export class Member implements MemberApi, MemberEvents {
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
     this.#gate.asRoot(ctx, done, () => {
       const until = this.#services.deadlines.of(ctx);
-      const move = (): void => moveLeader({ ...this.inside, placement: this.#services.placement }, target, until, done);
+      const move = (): void => moveLeader({ ...this.inside, transfers: this.#services.transfers }, target, until, done);
       // Catch up first if the transferee is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
       // hanging disk may be the reason for the transfer.
       if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);

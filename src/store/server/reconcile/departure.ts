@@ -2,9 +2,8 @@ import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Task } from '../../../base/util/time/task.js';
 import { runTask, wait } from '../../../base/util/time/task.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Successors } from '../replication/placement/successors.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import { isNeeded, isPodNeeded } from './decide.js';
-import { stateOf } from './facts.js';
 import type { Inspector } from './inspector.js';
 
 /** Longest time for which a member votes after it was told to stop, ms. A ConfigMap can take two minutes to reach a pod. */
@@ -13,10 +12,9 @@ const POLL_MS = 250;
 
 export interface DepartureParts extends MemberParts {
   readonly log: Logger;
-  readonly successors: Successors;
+  readonly transfers: Transfers;
   readonly inspector: Inspector;
   readonly removal: { readonly isKnown: boolean; readonly isOver: boolean };
-  readonly wake: () => void;
 }
 
 /** Tells the peers that this member is stopping, and calls back once they can do without it. */
@@ -26,7 +24,7 @@ export function depart(parts: DepartureParts, cb: () => void): void {
 }
 
 function* keepVoting(parts: DepartureParts): Task<void> {
-  const { env, log, config, hub, raft, inspector, removal, successors, wake } = parts;
+  const { env, log, config, hub, inspector, removal, transfers } = parts;
   // A pod that has never served may have wrong settings, and should make way for its replacement.
   const isPod = config.statefulSet && inspector.state === 'serving';
   const known = inspector.facts().members.flatMap(({ id }) => hub.incarnationsOf(id));
@@ -43,10 +41,7 @@ function* keepVoting(parts: DepartureParts): Task<void> {
       const wayOut = `it stops once it is removed from --members-file, or the other members are back${isPod ? '' : ' or stop too'}`;
       log.warn(`this member goes on voting, since the quorum needs it; ${wayOut}`, { 'timeout-ms': VOTING_MS });
     }
-    const serving = facts.members.filter((member) => stateOf(member) === 'serving').map(({ id }) => id);
-    const successor = successors.ranked().find((id) => serving.includes(id));
-    if (successor !== undefined) raft.transferLeadership(successor);
-    wake();
+    transfers.request('departure');
     yield* wait((done) => env.timers.set(POLL_MS, () => done(null)));
   }
   log.warn('this member stops although the quorum needs it; start it again to bring the quorum back');

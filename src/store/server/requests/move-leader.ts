@@ -2,9 +2,9 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import type { Completion } from '../api.js';
 import { refusal } from '../errors.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { Placement } from '../replication/placement/placement.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 
-type MoveLeaderParts = Pick<MemberParts, 'raft' | 'membership' | 'env' | 'config'> & { readonly placement: Placement };
+type MoveLeaderParts = Pick<MemberParts, 'raft' | 'membership' | 'env' | 'config'> & { readonly transfers: Transfers };
 
 /**
  * Transfers leadership to a voter, and answers once it leads. Refused on a follower, as in etcd: the request is not
@@ -23,7 +23,7 @@ export function moveLeader(parts: MoveLeaderParts, target: bigint, until: number
   const result = raft.transferLeadership(target);
   // Raft may not have applied the transferee's promotion yet.
   if (result === 'not-voter') return done.fail(refusal('ERR_BAD_LEADER_TRANSFEREE'));
-  parts.placement.chosen(target);
+  parts.transfers.chosen(target);
   const poll = (): void => {
     if (raft.leader === target) {
       log.info('leadership transfer finished', { ...fields, 'took-ms': Math.round(env.clock.now() - start) });

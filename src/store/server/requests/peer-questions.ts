@@ -4,6 +4,7 @@ import type { MembersResponse, PeerResponder, RequestHandlers, RequestKind } fro
 import { isRequestKind, requestError } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { Placement } from '../replication/placement/placement.js';
+import type { Transfers } from '../replication/placement/transfers.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import { isDowngrading } from '../state/downgrade.js';
 import { memberToWire } from '../state/member-record.js';
@@ -32,6 +33,7 @@ export interface PeerQuestionsParts {
     readonly divergence: { onStateHashes: RequestHandlers['state-hashes']; onDiverged: RequestHandlers['diverged'] };
   };
   readonly placement: Placement;
+  readonly transfers: Transfers;
   readonly traffic: ClusterTraffic;
   readonly backup: { onRequest(from: bigint, status: object, reply: PeerResponder<object>): void } | null;
 }
@@ -82,6 +84,7 @@ export class PeerQuestions {
     const { leases, changes, config, reconciler, jobs, traffic, backup } = parts;
     this.#handlers = {
       ...parts.placement.handlers,
+      ...parts.transfers.handlers,
       members: (_request, reply) => reply(null, this.#members()),
       rejoin: ({ peerUrls }, reply) =>
         config.autoRejoin ? reconciler.onRequest(peerUrls, reply) : reply(NO_REJOIN, null),

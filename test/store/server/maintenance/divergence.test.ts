@@ -253,6 +253,16 @@ describe('a diverged member with --on-disk-damage=stop', () => {
     expect(harness.leader).not.toBe(node);
   });
 
+  test.each([0, 1])('does not get leadership from a leader that stops, as follower %i', (n) => {
+    const { harness, node } = diverged(6, ({ cluster, leader }) => cluster.nodes.filter((one) => one !== leader)[n]!);
+    const old = harness.leader!;
+    // The sound follower has the same log, and nothing but its fitness speaks for it.
+    harness.cluster.run(1000);
+    old.terminate();
+    harness.cluster.run(1000, () => ![null, old].includes(harness.leader));
+    expect([null, old, node]).not.toContain(harness.leader);
+  });
+
   test('serves nobody after a restart, and is repaired by a start without the flag', () => {
     const { harness, node } = diverged(7);
     node.crash('none');

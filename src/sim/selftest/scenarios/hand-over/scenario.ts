@@ -73,15 +73,16 @@ export const LEADER_SITUATIONS = {
   'one broken line does not send the leader abroad': ({ rng }) => mustDoNoHarm(rng, BROKEN_DISTANT_LINE),
   'a leader that fills a thin uplink stays': ({ rng }) =>
     mustDoNoHarm(rng, thinUplinks(256, { valueBytes: 5000, pauseMs: 0 })),
-  'an abandoned lease expires under a fault that follows the leader'(harness) {
-    const ttl = 45;
-    harness.call(harness.leader, (member, done) => member.leaseGrant({ id: 1n, ttl }, NO_DEADLINE, done));
-    for (let seconds = 0; seconds < 4 * ttl; seconds++) {
+  'a fault that follows the leader moves it ever more rarely, and an abandoned lease expires'(harness) {
+    const { term } = harness;
+    harness.call(harness.leader, (member, done) => member.leaseGrant({ id: 1n, ttl: 45 }, NO_DEADLINE, done));
+    for (let seconds = 0; seconds < 180; seconds++) {
       harness.degrade(harness.leader, FAR, 1100);
       harness.run(1000);
-      if (harness.leader.member?.leases().length === 0) return;
     }
-    throw new HarnessFailure(`the lease has outlived four TTLs, in ${harness.term} terms`);
+    // Pauses of 15, 30, 60 and 120 s leave room for four transfers.
+    if (harness.term > term + 4) throw new HarnessFailure(`leadership has moved ${harness.term - term} times in 180 s`);
+    if (harness.leader.member?.leases().length !== 0) throw new HarnessFailure('the lease has outlived four TTLs');
   },
 } satisfies Record<string, (harness: HandOverHarness) => void>;
 

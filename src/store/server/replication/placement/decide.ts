@@ -9,11 +9,15 @@ export const MARGIN_MS = 5;
 /** A hand-over harms the clients of a member if their calls grow by this factor, and by the margin. */
 const HARM_FACTOR = 1.25;
 
-/** The `limitMs` of a leader that could go on, in election timeouts. */
-export const VOTE_TIMEOUTS = 0.5;
+/**
+ * What a voter has said when it was asked just now. It is `unfit` while it starts, stops, is in quarantine or on trial, is missing from its
+ * members file, or cannot vote. A Keel that has not responded is `silent`, and so is any voter that is not connected. An `etcd` cannot be asked.
+ */
+export type Fitness = 'fit' | 'etcd' | 'unfit' | 'silent';
 
 export interface Voter {
   readonly id: bigint;
+  readonly fitness: Fitness;
   /** The time at which the leader connected to it, or -1 if they are not connected. */
   readonly connectedSince: number;
   /** The last index that it is known to have on its disk. */
@@ -26,6 +30,8 @@ export interface Facts {
   readonly leader: bigint;
   /** All voters, including the leader. */
   readonly voters: readonly Voter[];
+  /** The target of this member's last attempt, if that was recent. It may have failed, or handed leadership back. */
+  readonly lastTarget?: bigint | undefined;
 }
 
 /** How well a voter would serve as the leader. The round trip is that to its nearest quorum. */
@@ -33,9 +39,9 @@ export interface Cost extends RoundTrip {
   readonly unreached: readonly Voter[];
 }
 
-export interface HandOver {
-  readonly to: bigint;
-  readonly reason: 'reaches more members' | 'reaches a quorum faster';
+/** How a successor would serve better than the leader. */
+export interface Gain {
+  readonly text: 'reaches more members' | 'reaches a quorum faster';
   readonly leaderCost: Cost;
   readonly successorCost: Cost;
 }
@@ -52,12 +58,21 @@ export interface Conditions extends Election {
   readonly reliableMs: number;
 }
 
+/** Why a leader gives way, with the figures by which the successor is judged. */
+export type Reason =
+  | { readonly kind: 'stop' | 'departure' | 'quarantine' | 'trial' }
+  /** `stuckAt` is the index at which the leader's log or store hangs. */
+  | ({ readonly kind: 'disk'; readonly stuckAt: number } & Election)
+  | ({ readonly kind: 'links' } & Conditions);
+
 /** What both ends of a link have measured. */
 export interface Link extends RoundTrip {
   /** The delay that the leader's own queue may have caused. The low bound leaves it out. */
   readonly queueMs: number;
   readonly baselineMs: number;
 }
+
+const FITNESS_RANK: Readonly<Record<Fitness, number>> = { fit: 0, etcd: 0, unfit: 1, silent: 2 };
 
 const UNKNOWN: Link = { lowMs: 0, highMs: Number.POSITIVE_INFINITY, queueMs: 0, baselineMs: Number.POSITIVE_INFINITY };
 
@@ -96,12 +111,18 @@ function costOf(voter: Voter, voters: readonly Voter[]): Cost {
   return { unreached, lowMs: toQuorum('lowMs'), highMs: toQuorum('highMs') };
 }
 
-/** Orders the connected voters as successors, the best first. It leaves none out, since a leader that must go takes any. */
-export function rankSuccessors({ leader, voters }: Facts): Voter[] {
+/** Orders the connected voters as successors, the best first. */
+function rankSuccessors({ leader, voters, lastTarget }: Facts): Voter[] {
   const keysOf = (voter: Voter): number[] => {
     const { unreached, lowMs } = costOf(voter, voters);
-    const isUnfit = voter.report?.mayLead === false;
-    return [Number(isUnfit), unreached.length, Math.floor(lowMs / MARGIN_MS), -voter.match, voter.connectedSince];
+    return [
+      FITNESS_RANK[voter.fitness],
+      Number(voter.id === lastTarget),
+      unreached.length,
+      Math.floor(lowMs / MARGIN_MS),
+      -voter.match,
+      voter.connectedSince,
+    ];
   };
   return voters
     .filter(({ id, connectedSince }) => id !== leader && connectedSince >= 0)
@@ -117,10 +138,10 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
  * Whether a successor would get the votes of a quorum before its election times out. Each vote, and also its own, is synced to a log first.
  * A leader that gave way without that would leave the cluster without a leader for seconds, or beside an etcd for good.
  */
-export function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
+function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
   // An etcd reports no time. It counts if it has caught up.
-  const syncsInTime = ({ report, match }: Voter): boolean =>
-    report === null ? match >= caughtUpIndex : report.voteMs <= limitMs;
+  const syncsInTime = ({ fitness, report, match }: Voter): boolean =>
+    fitness === 'etcd' ? match >= caughtUpIndex : fitness !== 'silent' && report !== null && report.voteMs <= limitMs;
   const isNear = (voter: Voter): boolean =>
     voter === successor || (linkBetween(successor, voter)?.lowMs ?? Number.POSITIVE_INFINITY) <= limitMs;
   const votes = voters.filter((voter) => syncsInTime(voter) && isNear(voter));
@@ -150,25 +171,40 @@ function mayFillUplink(leader: Voter): boolean {
   return (leader.report?.links ?? []).some(({ highMs, queueMs }) => highMs > MARGIN_MS && queueMs >= highMs);
 }
 
-/** Finds the best successor that would clearly serve better than the leader, if there is one. */
-export function decideHandOver(facts: Facts, conditions: Conditions): HandOver | null {
-  const { caughtUpIndex, reliableMs } = conditions;
+/** Says how a successor would clearly serve better than the leader, if it would. */
+export function gainOf(successor: Voter, facts: Facts, { reliableMs }: Conditions): Gain | null {
   const { voters } = facts;
   const leader = voters.find(({ id }) => id === facts.leader);
   // No probe shows whether a successor's uplink could carry bulk traffic.
-  if (leader === undefined || leader.report?.sendsBulk) return null;
+  if (leader === undefined || leader.report?.sendsBulk || harmsMost(leader, successor, voters)) return null;
   const leaderCost = costOf(leader, voters);
-  for (const voter of rankSuccessors(facts)) {
-    if (voter.report?.mayLead !== true || voter.match < caughtUpIndex || harmsMost(leader, voter, voters)) continue;
-    if (!canWin(voter, voters, conditions)) continue;
-    const successorCost = costOf(voter, voters);
-    const gained = leaderCost.unreached.filter((peer) => (linkBetween(voter, peer) ?? UNKNOWN).highMs < reliableMs);
-    const lost = successorCost.unreached.filter((peer) => !leaderCost.unreached.includes(peer));
-    const handOver = { to: voter.id, leaderCost, successorCost };
-    if (gained.length > lost.length && !mayFillUplink(leader)) return { ...handOver, reason: 'reaches more members' };
-    if (lost.length === 0 && isClearlySlower(leaderCost.lowMs, successorCost.highMs)) {
-      return { ...handOver, reason: 'reaches a quorum faster' };
-    }
+  const successorCost = costOf(successor, voters);
+  const gained = leaderCost.unreached.filter((peer) => (linkBetween(successor, peer) ?? UNKNOWN).highMs < reliableMs);
+  const lost = successorCost.unreached.filter((peer) => !leaderCost.unreached.includes(peer));
+  const costs = { leaderCost, successorCost };
+  if (gained.length > lost.length && !mayFillUplink(leader)) return { ...costs, text: 'reaches more members' };
+  const isFaster = lost.length === 0 && isClearlySlower(leaderCost.lowMs, successorCost.highMs);
+  return isFaster ? { ...costs, text: 'reaches a quorum faster' } : null;
+}
+
+function suits(voter: Voter, facts: Facts, reason: Reason): boolean {
+  const { fitness, match } = voter;
+  switch (reason.kind) {
+    case 'stop':
+    case 'quarantine':
+    case 'trial':
+      return true;
+    case 'departure':
+      return fitness === 'fit' || fitness === 'etcd';
+    case 'disk':
+      return match > reason.stuckAt && canWin(voter, facts.voters, reason);
+    case 'links':
+      if (fitness !== 'fit' || match < reason.caughtUpIndex) return false;
+      return canWin(voter, facts.voters, reason) && gainOf(voter, facts, reason) !== null;
   }
-  return null;
+}
+
+/** Chooses the successor in every automatic transfer of leadership. Without one, the leader stays. */
+export function chooseSuccessor(facts: Facts, reason: Reason): Voter | undefined {
+  return rankSuccessors(facts).find((voter) => suits(voter, facts, reason));
 }

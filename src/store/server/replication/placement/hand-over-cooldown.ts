@@ -3,8 +3,8 @@ const FIRST_COOLDOWN_MS = 15_000;
 const CALM_MS = 600_000;
 
 /**
- * The time after a hand-over for speed in which no other begins. Each new leader renews all leases. So the cooldown doubles until some leader
- * has outlasted every TTL, and an abandoned lease expires however a fault wanders.
+ * The pause between transfers of leadership that can wait. It doubles until some leader has outlasted every TTL. So leadership comes to rest
+ * however a fault wanders, and an abandoned lease expires even if each new leader starts all TTLs again.
  */
 export class HandOverCooldown {
   startedAt = Number.NEGATIVE_INFINITY;

@@ -200,7 +200,8 @@ test('members that report nothing get leadership only from a leader that stops',
   harness.degrade(leader, FAR);
   harness.mustRest(20_000);
   leader.terminate();
-  harness.cluster.run(80);
+  // The leader asks how fit they are, and then tells one of them to campaign. Each way takes 50 ms.
+  harness.cluster.run(180);
   expect(followers.some(({ member }) => member!.inside.raft.isLeader)).toBe(true);
 });
 
