@@ -270,9 +270,9 @@ const elections: PlantedBug[] = [
   {
     ...bug(
       'successor-cannot-win',
-      'server/replication/placement/decide',
-      'reason.stuckAt && canWin(voter, facts.voters, reason)',
-      'reason.stuckAt',
+      'server/replication/placement/transfers',
+      'factsOf(this.#parts, responses), reason);',
+      "factsOf(this.#parts, responses), { kind: 'stop' }); if (successor) return this.#transfer(successor.id);",
     ),
     layer: 'lasting',
   },
