@@ -18,6 +18,8 @@ export interface SimOptions {
   readonly secondWorld: boolean;
   /** Whether the seed ends with the scenario in which members diverge. */
   readonly divergence: boolean;
+  /** Whether the seed ends with leases under recurring stalls and transfers of leadership (scenarios/leases/). */
+  readonly leaseTransfers: boolean;
   /** Whether the run ends with the scenarios that have clusters or stores of their own (scenarios/). */
   readonly sideScenarios: boolean;
   /** Whether clients draw range ends and revisions at borders (workload/borders.ts), and I28 is checked. */

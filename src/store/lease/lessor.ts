@@ -2,10 +2,12 @@ import { assert } from '../../base/util/assert.js';
 import { Heap } from '../../base/util/collections/heap.js';
 import { exponential } from '../../base/util/collections/histogram.js';
 import type { Backend } from '../storage/backend/index.js';
+import { FinalCountdowns, supersedes } from './final-countdowns.js';
 import { Lease } from './lease.js';
 import { delLeaseRow, idHash, putLeaseRow } from './lease-rows.js';
 import type {
   Checkpoint,
+  CountdownBatch,
   GrantRefusal,
   LeaseRow,
   LeaseTimes,
@@ -21,9 +23,9 @@ export const LEASE_TTL_MAX = 9_000_000_000;
  * All leases of a member.
  *
  * The leases, their TTLs and their keys are replicated. So `grant`, `revoke`, `checkpoint`, `attach` and `detach` are called
- * only at apply, on every member. Times of expiry are known only to the leader: `promote` restarts them, `renew`
- * extends one, `expired` returns the leases to revoke. A lease ends only by a revoke from the log. Times are ms on the
- * monotonic clock, passed in.
+ * only at apply, on every member. Times of expiry are known only to the leader: `promote` restarts them, `adopt`
+ * takes over those of the previous leader, `renew` extends one, `expired` returns the leases to revoke. A lease ends only by a revoke
+ * from the log. Times are ms on the monotonic clock, passed in.
  */
 export class Lessor {
   readonly #minTtl: number;
@@ -37,6 +39,8 @@ export class Lessor {
   #keyBytes = 0;
   readonly #heap = new Heap(isDueBefore);
   #primary = false;
+  /** The time from which `promote` has restarted the TTLs. */
+  #restartedAt = 0;
   /** Leases granted while this member leads that have no expiry yet, because an apply has no clock. */
   #unscheduled: Lease[] = [];
   /** Time of each lease's next checkpoint, ms, in ascending order since all intervals are equal. */
@@ -97,13 +101,18 @@ export class Lessor {
   /**
    * Adds a lease. On the leader, its TTL starts to run at the next call that takes `now`.
    * @param ttl seconds, as proposed
+   * @param index of the log entry. Without it, the lease never takes over a time from another leader
    * @returns the stored TTL
    */
-  grant(id: bigint, ttl: number): { readonly id: bigint; readonly ttl: number } | GrantRefusal {
+  grant(
+    id: bigint,
+    ttl: number,
+    index = Number.POSITIVE_INFINITY,
+  ): { readonly id: bigint; readonly ttl: number } | GrantRefusal {
     if (id === 0n) return 'lease-not-found';
     if (ttl > LEASE_TTL_MAX) return 'ttl-too-large';
     if (this.#leases.has(id)) return 'lease-exists';
-    const lease = new Lease(id, Math.max(ttl, 1), 0);
+    const lease = new Lease(id, Math.max(ttl, 1), 0, index);
     this.granted++;
     this.ttls.observe(lease.ttl);
     this.#leases.set(id, lease);
@@ -134,6 +143,9 @@ export class Lessor {
     lease.remainingTtl = remainingTtl;
     lease.checkpointing = false;
     if (persist) putLeaseRow(this.#backend, lease);
+    // This member was elected before it had applied the reset, so it has restarted a renewed lease from an outdated checkpoint.
+    if (remainingTtl === 0 && lease.isRestarted && !lease.isBeingRevoked)
+      this.#schedule(lease, Math.max(lease.expiry, this.#restartedAt + lease.ttl * 1000));
     return 'done';
   }
 
@@ -217,6 +229,7 @@ export class Lessor {
    */
   promote(now: number, extendMs: number): void {
     this.#primary = true;
+    this.#restartedAt = now + extendMs;
     this.#unscheduled = [];
     const leases = [...this.#leases.values()];
     for (const lease of leases) lease.expiry = now + lease.restartTtl * 1000 + extendMs;
@@ -231,9 +244,38 @@ export class Lessor {
     this.#checkpoints.clear();
     for (const lease of leases) {
       lease.checkpointing = false;
+      lease.resetExtensions();
+      lease.isRestarted = true;
       this.#schedule(lease, lease.expiry);
       this.#scheduleCheckpoint(lease, now);
     }
+  }
+
+  /**
+   * Replaces restarted TTLs by the times of the previous leader. A lease also gets `graceMs`, in which its holder can find this leader, but
+   * only once between two renewals.
+   */
+  adopt({ index, countdowns }: CountdownBatch, now: number, graceMs: number): void {
+    for (const { id, expiry, hasHadGrace, postponedMs } of countdowns) {
+      const lease = this.#leases.get(id);
+      if (lease === undefined || !supersedes(index, lease) || lease.isBeingRevoked) continue;
+      lease.isRestarted = false;
+      lease.hasHadGrace = true;
+      lease.postponedMs = postponedMs;
+      this.#schedule(lease, hasHadGrace ? expiry : Math.max(expiry, now) + graceMs);
+    }
+  }
+
+  /** Whether `adopt` could still shorten the time of this lease. */
+  isRestarted(id: bigint): boolean {
+    return this.#leases.get(id)?.isRestarted === true;
+  }
+
+  /** Copies the times of all leases for the next leader. No renewal may be confirmed after this. @param index the applied index */
+  finalCountdowns(now: number, index: number): FinalCountdowns {
+    assert(this.#primary, 'lessor: only the leader knows when leases expire');
+    this.#scheduleGranted(now);
+    return new FinalCountdowns(this.#leases.values(), index);
   }
 
   /** Ends this member's leadership. All expiry times are forgotten, and callers that wait in `whenRevoked` must ask the new leader. */
@@ -246,6 +288,7 @@ export class Lessor {
     for (const lease of this.#leases.values()) {
       lease.expiry = Number.POSITIVE_INFINITY;
       lease.due = Number.POSITIVE_INFINITY;
+      lease.isRestarted = false;
     }
     const ids = [...this.#revokeWaiters.keys()];
     for (const id of ids) this.#settle(id, 'not-primary');
@@ -264,6 +307,7 @@ export class Lessor {
     // The lease has expired. Its revoke may already be in the log, so a renewal cannot promise more time.
     if (lease.expiry <= now) return 'expired-pending-revoke';
     this.renewed++;
+    lease.resetExtensions();
     this.#schedule(lease, Math.max(lease.expiry, from + this.#lifeMs(lease)));
     this.#scheduleCheckpoint(lease, now);
     return lease.ttl;
@@ -274,19 +318,31 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (!this.#primary || lease === undefined) return;
     this.#scheduleGranted(now);
-    if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + this.#lifeMs(lease)));
+    if (lease.expiry > now) {
+      lease.resetExtensions();
+      this.#schedule(lease, Math.max(lease.expiry, now + this.#lifeMs(lease)));
+    }
   }
 
-  /** Extends leases by the `ms` in which they could not be renewed, but not beyond `limit`. Skips leases whose revoke was proposed. */
-  postpone(ms: number, limit: number): void {
+  /**
+   * Extends leases by the `ms` in which they could not be renewed, but not beyond `graceMs` from now. Skips leases whose revoke was proposed.
+   * It also skips those that have got `graceMs` back since their last renewal, or recurring stalls would keep them alive.
+   */
+  postpone(ms: number, now: number, graceMs: number): void {
+    const limit = now + graceMs;
     const near: Lease[] = [];
     for (let lease = this.#heap.peek(); lease !== undefined && lease.due < limit; lease = this.#heap.peek()) {
       near.push(lease);
       this.#heap.remove(lease);
     }
     for (const lease of near) {
-      if (lease.due > lease.expiry) this.#heap.place(lease);
-      else this.#schedule(lease, Math.min(lease.expiry + ms, limit));
+      if (lease.isBeingRevoked || lease.postponedMs >= graceMs) {
+        this.#heap.place(lease);
+        continue;
+      }
+      const expiry = Math.min(lease.expiry + ms, limit);
+      lease.postponedMs += expiry - lease.expiry;
+      this.#schedule(lease, expiry);
     }
   }
 
@@ -377,7 +433,8 @@ export class Lessor {
     this.#leases = new Map();
     this.#keys = new Map();
     this.#keyBytes = 0;
-    for (const row of rows) this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl));
+    for (const row of rows)
+      this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl, backend.appliedIndex));
     this.idsHash = rows.reduce((sum, { id }) => (sum + idHash(id)) | 0, 0);
     for (const [key, id] of attachments) if (this.#leases.has(id)) this.attach(id, key);
     if (this.#primary) this.promote(now, 0);

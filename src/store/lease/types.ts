@@ -17,6 +17,27 @@ export interface LeaseTimes {
   readonly grantedTtl: number;
 }
 
+/** What a leader passes on to its successor about one lease. The fields are those of `Lease`. */
+export interface Countdown {
+  readonly id: bigint;
+  readonly expiry: number;
+  readonly hasHadGrace: boolean;
+  readonly postponedMs: number;
+}
+
+/** A countdown as this member kept it when it stopped leading. */
+export interface OwnCountdown extends Countdown {
+  readonly grantIndex: number;
+  readonly isRestarted: boolean;
+}
+
+/** Some countdowns of a former leader. */
+export interface CountdownBatch {
+  /** The log index that this leader had applied. A lease that is granted after it is another lease, even if it has the same id. */
+  readonly index: number;
+  readonly countdowns: readonly Countdown[];
+}
+
 export interface LessorOptions {
   /** Smallest TTL in seconds: ceil(1.5 x election ticks x heartbeat). Default 2. */
   readonly minTtl?: number;

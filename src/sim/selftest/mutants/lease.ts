@@ -1,6 +1,9 @@
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 
+const SUCCESSION = 'store/server/requests/lease-succession.js';
+const UNDER_TRANSFERS = focus([], { leaseTransfers: true, members: 1, loadMs: 1 });
+
 export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'lease-revoked-by-old-leader',
@@ -10,8 +13,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
       { file: 'store/lease/lessor.js', from: 'this.#primary = false;', to: 'return;' },
       {
         file: 'store/server/requests/lease-expiry.js',
-        from: 'if (term === 0 || now < this.#nextCheck',
-        to: 'if ((term === 0 && !this.#lessor.isPrimary) || now < this.#nextCheck',
+        from: 'if (term === 0 || this.#checking',
+        to: 'if ((term === 0 && !this.#lessor.isPrimary) || this.#checking',
       },
       {
         file: 'store/server/requests/lease-expiry.js',
@@ -38,6 +41,40 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: 'store/lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' },
     ],
+  },
+  {
+    name: 'lease-restarted-by-transfer',
+    breaks: 'each transfer of leadership restarts all TTLs, so that recurring stalls keep an abandoned lease alive',
+    settings: UNDER_TRANSFERS,
+    edits: [{ file: SUCCESSION, from: 'transfer === undefined ||', to: 'true ||' }],
+  },
+  {
+    name: 'lease-renewed-after-its-time-was-sent',
+    breaks: 'a leader fixes the times for its successor when a transfer begins, and goes on to confirm renewals',
+    settings: UNDER_TRANSFERS,
+    edits: [
+      {
+        file: SUCCESSION,
+        from: 'tick(now) {',
+        to: `tick(now) {
+               const { raft, lessor } = this.#parts;
+               if (this.#current !== null && raft.status().leadTransferee !== 0n)
+                 this.#current.final ??= lessor.finalCountdowns(now, raft.appliedIndex);`,
+      },
+      { file: SUCCESSION, from: 'own.final = lessor.', to: 'own.final ??= lessor.' },
+    ],
+  },
+  {
+    name: 'lease-extended-by-every-transfer',
+    breaks: 'each transfer of leadership adds an election timeout to every lease',
+    settings: UNDER_TRANSFERS,
+    edits: [{ file: 'store/lease/lessor.js', from: 'lease.hasHadGrace = true;', to: '' }],
+  },
+  {
+    name: 'lease-tells-restarted-ttl',
+    breaks: 'a new leader tells a client the full TTL of a lease, and then shortens it to the time of the old leader',
+    settings: UNDER_TRANSFERS,
+    edits: [{ file: SUCCESSION, from: 'this.#current?.isFetching === true', to: 'false' }],
   },
   {
     name: 'lease-of-key-lost-in-checkpoint',

@@ -32,6 +32,7 @@ export function focus(faultKinds: readonly FaultKind[], more: Overrides = {}): O
     progress: false,
     secondWorld: false,
     divergence: false,
+    leaseTransfers: false,
     faultKinds,
     faultEveryMs: 800,
     ...more,

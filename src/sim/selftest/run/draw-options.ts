@@ -33,6 +33,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     aimed: false,
     secondWorld: root.split('second world').chance(7, 20),
     divergence: root.split('divergence').chance(1, 5),
+    leaseTransfers: root.split('lease transfers').chance(1, 5),
     restored: root.split('restored').chance(1, 4),
     beginning: root.split('late start').chance(1, 5)
       ? root.split('beginning').pick(['late-member', 'early-learner'])

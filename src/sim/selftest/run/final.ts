@@ -18,6 +18,7 @@ import { compactionScenario, drawnCompactionSituation } from '../scenarios/compa
 import { dataDirScenario } from '../scenarios/data-dir/scenario.js';
 import { divergenceScenario } from '../scenarios/divergence/scenario.js';
 import { handOverScenario } from '../scenarios/hand-over/scenario.js';
+import { leaseScenario } from '../scenarios/leases/scenario.js';
 import { listScenario } from '../scenarios/lists/scenario.js';
 import { hasMemoryScenario, memoryScenario } from '../scenarios/memory.js';
 import { spaceScenario } from '../scenarios/space.js';
@@ -69,6 +70,7 @@ function checkSideScenarios(input: FinalInput): void {
   if (!input.failed()) checkListScenario(input);
   if (!input.failed()) checkSecondWorld(input);
   if (!input.failed()) checkDivergence(input);
+  if (!input.failed()) checkLeaseScenario(input);
   if (!input.failed()) checkMemoryScenario(input);
   if (!input.failed()) checkHandOverScenario(input);
 }
@@ -97,6 +99,11 @@ function checkSecondWorld({ oracle, options }: FinalInput): void {
 function checkDivergence({ oracle, options }: FinalInput): void {
   const found = options.divergence ? divergenceScenario(options.seed) : null;
   if (found !== null) oracle.report('quarantine', found);
+}
+
+function checkLeaseScenario({ oracle, options }: FinalInput): void {
+  const found = options.leaseTransfers ? leaseScenario(options.seed) : null;
+  if (found !== null) oracle.report('I12 leases', found);
 }
 
 function checkMemoryScenario({ oracle, options }: FinalInput): void {

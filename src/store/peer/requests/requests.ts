@@ -38,6 +38,11 @@ export interface PeerRequests {
     request: { id: string; keys?: boolean };
     response: { ttl: number; grantedTtl: number; keys: string[] };
   };
+  /**
+   * A new leader asks the leader of `term` for the remaining times of up to `limit` further leases. A response without rows is the last.
+   * server/requests/lease-times-codec.ts has the format.
+   */
+  'lease-times': { request: { term: number; limit: number }; response: { index: number; rows: Uint8Array } };
   'hash-kv': { request: { revision: number }; response: { revision: number; compactRevision: number; hash: number } };
   /** Asks for the hashes at the spaced indexes, and `withRecent` also for those at each of the last entries. */
   'state-hashes': {
@@ -92,6 +97,7 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
   'member-promote': { id: isId },
   'lease-renew': { id: isLeaseId },
   'lease-ttl': { id: isLeaseId },
+  'lease-times': { term: isInteger, limit: isInteger },
   'hash-kv': { revision: isInteger },
   'state-hashes': {},
   diverged: { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) },

@@ -47,6 +47,7 @@ import { GrantSplitter } from '../requests/grant-splitter.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
 import { LeaseExpiry } from '../requests/lease-expiry.js';
 import { LeaseLog } from '../requests/lease-log.js';
+import { LeaseSuccession } from '../requests/lease-succession.js';
 import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
 import { QuotaQueue } from '../requests/quota-queue.js';
@@ -196,8 +197,9 @@ function makeRequests(
   const traffic = new ClusterTraffic(base);
 
   const leaseLog = new LeaseLog({ ...base, proposer });
+  const succession = new LeaseSuccession(base, electionMs);
   const leases = new LeaseExpiry(
-    { ...base, indexer, leaseLog },
+    { ...base, indexer, leaseLog, succession },
     {
       checkMs: tuning.leaseCheckMs,
       revokeRate: tuning.leaseRevokeRate,
@@ -218,6 +220,7 @@ function makeRequests(
     calls,
     traffic,
     leases,
+    succession,
   };
 }
 
@@ -316,7 +319,7 @@ function makeControl(
 function makeTimed(
   base: Base,
   { trimmed, kept, memory }: Replication,
-  { proposer, reads, callers, leases, agreement }: Requests,
+  { proposer, reads, callers, leases, succession, agreement }: Requests,
   {
     initialAuth,
     withheld,
@@ -349,6 +352,7 @@ function makeTimed(
     [reads, 'runs'],
     [tokens, 'runs'],
     [callers, 'runs'],
+    [succession, 'runs'],
     [initialAuth, 'runs'],
     [mvcc.watch, 'runs'],
     [mvcc, 'runs'],
@@ -445,13 +449,14 @@ function makeLoop(
 function makeInbox(
   base: Base,
   { proposals, memory, transfer }: Replication,
-  { leases, traffic }: Requests,
+  { leases, succession, traffic }: Requests,
   { changes, removal, inspector, reconciler, jobs, backup, placement, transfers }: Control,
   { ticker }: Timed,
 ): PeerInbox {
   const questions = new PeerQuestions({
     ...base,
     leases,
+    succession,
     changes,
     inspector,
     reconciler,
@@ -463,14 +468,14 @@ function makeInbox(
   });
   const backlogBytes = (): number => memory.pools.requests;
   return new PeerInbox(
-    { ...base, ticker, proposals, snapshots: transfer, removal, questions, backlogBytes },
+    { ...base, ticker, proposals, snapshots: transfer, removal, questions, succession, backlogBytes },
     requestTimeoutMs(base.config),
   );
 }
 
 function makeLifecycle(
   base: Base,
-  { refuseRequests }: Requests,
+  { refuseRequests, succession }: Requests,
   { publisher, peers, removal, inspector, transfers, backup, missedRestore }: Control,
   { ticker }: Timed,
   { pump, compactor }: Loop,
@@ -485,6 +490,7 @@ function makeLifecycle(
     removal,
     refuseRequests,
     transfers,
+    succession,
     backup,
     missedRestore,
     depart: (cb) => depart({ ...base, inspector, removal, transfers }, cb),

@@ -20,6 +20,7 @@ export interface LifecycleParts extends MemberParts {
   readonly ticker: { start(): void; stop(): void };
   readonly publisher: { start(): void; stop(): void };
   readonly missedRestore: { close(): void };
+  readonly succession: { whenTimesTaken(cb: () => void): void };
   readonly backup: { stop(done: () => void): void } | null;
   /** Calls back once the other members can do without this one. */
   readonly depart: (cb: () => void) => void;
@@ -95,7 +96,7 @@ export class Lifecycle {
     if (this.#isClosing) return;
     const { transfers, waker, backup } = this.#parts;
     this.#endRequests();
-    const close = (): void => this.#close();
+    const close = (): void => this.#parts.succession.whenTimesTaken(() => this.#close());
     transfers.beforeStop(() => (backup ? backup.stop(close) : close()));
     waker.wake();
   }

@@ -23,6 +23,7 @@ export interface PeerInboxParts {
   readonly questions: Pick<PeerHandlers, 'onRequest'>;
   readonly ticker: { heartbeat(): void; hurry(): void };
   readonly linkWatch: { heartbeatAnswered(from: bigint): void };
+  readonly succession: { beforeStep(message: Message): void };
   readonly wake: () => void;
   /** A member that is behind in syncing or applying drops further entries while it has more bytes of entries than this in memory. */
   readonly backlogBytes: () => number;
@@ -39,11 +40,13 @@ export class PeerInbox implements PeerHandlers {
   }
 
   onMessages(from: bigint, messages: Message[]): void {
-    const { raft, ticker, linkWatch, wake } = this.#parts;
+    const { raft, ticker, linkWatch, succession, wake } = this.#parts;
     const tellsNothingNew = messages.every((message) => this.#isLateResponse(message));
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) ticker.heartbeat();
       else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
+      else if (message.kind === MessageKind.TimeoutNow || message.kind === MessageKind.Vote)
+        succession.beforeStep(message);
       if (!this.#hasNoRoomFor(message)) this.#step(message);
       if (raft.lostEntries.lostIndex > 0 && !raft.lostEntries.withholdsVote) return this.#stopForRepair();
     }

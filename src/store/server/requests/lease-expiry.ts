@@ -6,6 +6,7 @@ import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { ReadIndexer } from '../replication/read-index.js';
 import type { LeaseLog } from './lease-log.js';
+import type { LeaseSuccession } from './lease-succession.js';
 
 export interface LeaseExpiryParts {
   readonly lessor: Lessor;
@@ -13,6 +14,7 @@ export interface LeaseExpiryParts {
   readonly clock: Clock;
   readonly indexer: ReadIndexer;
   readonly leaseLog: LeaseLog;
+  readonly succession: Pick<LeaseSuccession, 'termBegan' | 'termEnded' | 'whenKnown'>;
   /** Calls back at once, or when the open transaction has ended. */
   readonly mvcc: { whenReadable(cb: () => void): void };
   readonly isQuarantined: () => boolean;
@@ -73,10 +75,14 @@ export class LeaseExpiry {
     this.#term = term;
     this.#ableAt = this.#clock.now();
     this.#lessor.promote(this.#clock.now(), this.#options.extendMs);
+    // Check at once when times arrive, since the next transfer may come before the next tick.
+    this.#parts.succession.termBegan(term, () => this.#checkExpired(this.#clock.now()));
   }
 
   leadershipLost(): void {
     this.#term = 0;
+    this.#noteAble();
+    this.#parts.succession.termEnded();
     this.#lessor.demote();
   }
 
@@ -93,7 +99,12 @@ export class LeaseExpiry {
     if (appliedIndex === commitIndex || appliedIndex > this.#applied) this.#noteAble();
     this.#applied = appliedIndex;
     if (term !== 0 && now >= this.#nextCheck) this.#proposeCheckpoints(now);
-    if (term === 0 || now < this.#nextCheck || this.#checking) return;
+    if (now >= this.#nextCheck) this.#checkExpired(now);
+  }
+
+  #checkExpired(now: number): void {
+    const term = this.#leaderTerm;
+    if (term === 0 || this.#checking) return;
     this.#nextCheck = now + this.#options.checkMs;
     if (!this.#lessor.hasExpired(now)) return;
     this.#checking = true;
@@ -115,7 +126,7 @@ export class LeaseExpiry {
     const { extendMs } = this.#options;
     const stallMs = now - this.#ableAt;
     this.#ableAt = now;
-    if (stallMs > STALL_TIMEOUTS * extendMs) this.#lessor.postpone(stallMs, now + GRACE_TIMEOUTS * extendMs);
+    if (stallMs > STALL_TIMEOUTS * extendMs) this.#lessor.postpone(stallMs, now, GRACE_TIMEOUTS * extendMs);
   }
 
   #proposeCheckpoints(now: number): void {
@@ -124,6 +135,10 @@ export class LeaseExpiry {
   }
 
   #revokeExpired(): void {
+    if (this.#parts.leaseLog.isBlocked) {
+      this.#nextCheck = 0;
+      return;
+    }
     for (const id of this.#lessor.expired(this.#clock.now(), this.#perCheck)) {
       this.expiredCount++;
       this.#parts.leaseLog.revoke(id);
@@ -154,15 +169,16 @@ export class LeaseExpiry {
 
   /** Returns the remaining TTL; fails on followers. */
   timeToLive(id: bigint, keys: boolean, cb: Callback<LeaseTimeToLive>): void {
-    this.#onLeader(cb, () => {
-      this.#parts.mvcc.whenReadable(() => {
-        // Leadership may be lost by now.
-        if (!this.#lessor.isPrimary) return cb(refusal('ERR_NOT_LEADER'), null);
-        const times = this.#lessor.remaining(id, this.#clock.now());
-        if (times === undefined) return cb(null, { ttl: -1, grantedTtl: 0, keys: [] });
-        cb(null, { ttl: times.ttl, grantedTtl: times.grantedTtl, keys: keys ? this.#lessor.keysOf(id) : [] });
-      });
-    });
+    const term = this.#term;
+    const respond = (): void => {
+      // Leadership may be lost by now, or regained with restarted TTLs.
+      if (!this.#lessor.isPrimary || this.#term !== term) return cb(refusal('ERR_NOT_LEADER'), null);
+      const times = this.#lessor.remaining(id, this.#clock.now());
+      if (times === undefined) return cb(null, { ttl: -1, grantedTtl: 0, keys: [] });
+      cb(null, { ttl: times.ttl, grantedTtl: times.grantedTtl, keys: keys ? this.#lessor.keysOf(id) : [] });
+    };
+    // The client may rely on the response, so it must not tell a restarted TTL that the previous leader's time is about to shorten.
+    this.#parts.succession.whenKnown(id, () => this.#onLeader(cb, () => this.#parts.mvcc.whenReadable(respond)));
   }
 
   #onLeader<T>(cb: Callback<T>, act: (confirmedAt: number) => void, mayRunEarly?: () => boolean): void {
@@ -202,7 +218,7 @@ export class LeaseExpiry {
 const CHECKPOINTS_AT_ONCE = 1000;
 /** A gap between ticks counts as a stall if it lasts this many election timeouts. Ticks normally come at least five times per timeout. */
 const STALL_TIMEOUTS = 0.5;
-/** Expiry is postponed to at most this many election timeouts after the end of a stall. */
+/** Expiry is postponed to at most this many election timeouts after the end of a stall, and only until a lease has got as much back. */
 const GRACE_TIMEOUTS = 2;
 
 function renewRefused(why: 'not-found' | 'not-primary', cb: Callback<number>): void {

@@ -28,6 +28,11 @@ export class LeaseLog {
     this.#parts = parts;
   }
 
+  /** Whether raft would drop a proposal, because leadership is being transferred. */
+  get isBlocked(): boolean {
+    return this.#parts.raft.status().leadTransferee !== 0n;
+  }
+
   /** Proposes LeaseRevoke to our own log only; never forwarded to another leader. */
   revoke(id: bigint): void {
     this.#proposeHere(InternalKind.LEASE_REVOKE, LeaseRevokeRequest.encode({ id }));

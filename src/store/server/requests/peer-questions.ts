@@ -11,6 +11,7 @@ import { memberToWire } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
 import type { LeaseExpiry } from './lease-expiry.js';
+import type { LeaseSuccession } from './lease-succession.js';
 import type { Reconfiguration } from './reconfiguration.js';
 
 export interface PeerQuestionsParts {
@@ -21,6 +22,7 @@ export interface PeerQuestionsParts {
   readonly clusterVersion: ClusterVersion;
   readonly membership: Membership;
   readonly leases: LeaseExpiry;
+  readonly succession: LeaseSuccession;
   readonly changes: Reconfiguration;
   readonly config: { readonly autoRejoin?: boolean; readonly trial?: boolean };
   readonly inspector: {
@@ -52,6 +54,7 @@ const NO_HASH = {
 const IN_QUARANTINE: Readonly<Record<RequestKind, 'serves' | 'ERR_NOT_LEADER' | 'ERR_NOT_TAKEN' | 'ERR_CORRUPT'>> = {
   'lease-renew': 'ERR_NOT_LEADER',
   'lease-ttl': 'ERR_NOT_LEADER',
+  'lease-times': 'ERR_CORRUPT',
   'hash-kv': 'ERR_CORRUPT',
   'conf-change': 'ERR_NOT_TAKEN',
   'member-promote': 'ERR_NOT_LEADER',
@@ -105,6 +108,7 @@ export class PeerQuestions {
         failpoint('beforeLookupWhenForwardLeaseTimeToLive');
         leases.timeToLive(BigInt(id), keys === true, reply);
       },
+      'lease-times': (request, reply, from) => parts.succession.onRequest(from, request, reply),
       'hash-kv': (request, reply, from) =>
         config.trial ? reply(NO_HASH, null) : jobs.corruption.onHashKv(request, reply, from),
       'state-hashes': (request, reply, from) =>

@@ -240,12 +240,12 @@ export class Applier {
         );
       },
       [InternalKind.COMPACTION]: ({ kind, body }, pending) => this.#refused(kind, 0) ?? this.#compact(body, pending),
-      [InternalKind.LEASE_GRANT]: ({ kind, body }) => {
+      [InternalKind.LEASE_GRANT]: ({ kind, body }, _pending, index) => {
         const refused = this.#refused(kind, GRANT_COST);
         if (refused !== null) return refused;
         const fits = this.#quota.has(GRANT_COST);
         const { id, ttl } = LeaseGrantRequest.decode(body);
-        const granted = lessor.grant(id, ttl);
+        const granted = lessor.grant(id, ttl, index);
         return this.#noteExcess(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted);
       },
       [InternalKind.LEASE_REVOKE]: ({ kind, body }, pending) => {
