@@ -328,3 +328,72 @@ describe('lease checkpoints', () => {
     expect(row().remainingTtl).toBe(600);
   });
 });
+
+describe('the times of a previous leader', () => {
+  const endingAt = (expiry: number, index = 10) => ({
+    index,
+    countdowns: [{ id: 1n, expiry, hasHadGrace: true, postponedMs: 0 }],
+  });
+
+  /** Returns a new leader with a lease of 100 s that was granted at this index. */
+  function successor(grantIndex: number): Lessor {
+    const lessor = new Lessor(backendOf());
+    lessor.grant(1n, 100, grantIndex);
+    lessor.promote(0, 0);
+    return lessor;
+  }
+
+  it.each([
+    [10, 5],
+    [11, 100],
+  ])('at index 10 leave a lease that was granted at index %i with %i s', (grantIndex, left) => {
+    const lessor = successor(grantIndex);
+    lessor.adopt(endingAt(5000), 0, 1000);
+    expect(lessor.remaining(1n, 0)?.ttl).toBe(left);
+  });
+
+  it.each([
+    [10, 5000],
+    [11, 100_000],
+  ])('at index 10 are passed on for a lease that was granted at index %i with the expiry %i', (grantIndex, expiry) => {
+    const final = successor(grantIndex).finalCountdowns(0, 12);
+    expect(final.hasReady).toBe(false);
+    final.adopt(endingAt(5000));
+    final.releaseRestarted();
+    expect(final.take(10)).toMatchObject({ index: 12, countdowns: [{ id: 1n, expiry }] });
+  });
+
+  it('do not extend a lease whose revoke has been proposed', () => {
+    const lessor = successor(1);
+    expect(lessor.expired(100_000, 1)).toEqual([1n]);
+    lessor.adopt(endingAt(200_000), 100_000, 1000);
+    expect(lessor.renew(1n, 100_001)).toBe('expired-pending-revoke');
+  });
+
+  it('are given out in the order of expiry', () => {
+    const lessor = leader();
+    for (const ttl of [30, 10, 20]) lessor.grant(BigInt(ttl), ttl);
+    const final = lessor.finalCountdowns(0, 1);
+    expect([1, 2, 3].map(() => final.take(1).countdowns[0]?.id)).toEqual([10n, 20n, 30n]);
+  });
+});
+
+it('a new leader gives a lease its full TTL if it applies the reset of a checkpoint only after its election', () => {
+  const lessor = new Lessor(backendOf());
+  lessor.grant(1n, 100);
+  lessor.checkpoint(1n, 5, false);
+  lessor.promote(0, 1000);
+  lessor.checkpoint(1n, 0, false);
+  expect(lessor.remaining(1n, 0)?.ttl).toBe(101);
+});
+
+it('stalls postpone a lease only until it has got the grace back, and again after a renewal', () => {
+  const lessor = leader();
+  lessor.grant(1n, 2);
+  lessor.hold(1n, 0);
+  for (let now = 1000; now <= 3000; now += 1000) lessor.postpone(1000, now, 2000);
+  expect(lessor.remaining(1n, 0)?.ttl).toBe(4);
+  lessor.renew(1n, 3000);
+  lessor.postpone(1000, 4000, 2000);
+  expect(lessor.remaining(1n, 0)?.ttl).toBe(6);
+});

@@ -7,8 +7,8 @@ import { decodeLeaseTimes, encodeLeaseTimes } from './lease-times-codec.js';
 
 export interface LeaseSuccessionParts {
   readonly env: { readonly clock: Clock; readonly timers: Timers };
-  readonly raft: Pick<Raft, 'id' | 'term' | 'leader' | 'log' | 'appliedIndex'>;
-  readonly hub: Pick<PeerHub, 'request'>;
+  readonly raft: Pick<Raft, 'id' | 'term' | 'leader' | 'log' | 'appliedIndex' | 'confState'>;
+  readonly hub: Pick<PeerHub, 'request' | 'activeSince'>;
   readonly lessor: Lessor;
   readonly isQuarantined: () => boolean;
 }
@@ -50,6 +50,8 @@ interface OwnTerm {
 const ELECTION_TIMEOUTS = 5;
 /** How long a successor waits for one batch, and a member that stops waits for its successor, in election timeouts. */
 const FETCH_TIMEOUTS = 2;
+/** A successor asks as soon as it leads. If it has not asked after this many election timeouts, it may be an etcd, which never does. */
+const FIRST_REQUEST_TIMEOUTS = 0.1;
 /** The first batch is small enough for a slow link. The next is twice as large if it took at most this many election timeouts. */
 const QUICK_TIMEOUTS = 0.25;
 const FIRST_BATCH = 512;
@@ -174,7 +176,7 @@ export class LeaseSuccession {
     if (own === null) return;
     this.#current = null;
     this.#wakeWaiting();
-    if (isQuarantined()) return this.#forget(own);
+    if (isQuarantined() || lessor.size === 0) return this.#forget(own);
     own.final = lessor.finalCountdowns(this.#clock.now(), raft.appliedIndex);
     own.wasCaughtUp = raft.appliedIndex >= own.previousIndex;
     own.endedAt = this.#clock.now();
@@ -219,16 +221,27 @@ export class LeaseSuccession {
     }
   }
 
-  /** Lets a member that stops wait while its successor is fetching times. */
+  /** Lets a member that stops wait while a successor fetches times from it, or is about to. */
   whenTimesTaken(cb: () => void): void {
     const limitMs = FETCH_TIMEOUTS * this.#electionMs;
     const until = this.#clock.now() + limitMs;
+    let electingAt = this.#clock.now();
     const poll = (): void => {
       const now = this.#clock.now();
-      const isAsked = [...this.#terms.values()].some(({ askedAt }) => now - askedAt < limitMs);
-      if (isAsked && now < until) this.#parts.env.timers.set(POLL_MS, poll);
+      if (this.#isElecting) electingAt = now;
+      const mayAskSoon = now - electingAt < FIRST_REQUEST_TIMEOUTS * this.#electionMs;
+      const isNeeded = ({ term, askedAt }: OwnTerm): boolean =>
+        now - askedAt < limitMs || (mayAskSoon && this.#transfers.has(term));
+      if (now < until && [...this.#terms.values()].some(isNeeded)) this.#parts.env.timers.set(POLL_MS, poll);
       else cb();
     };
     poll();
+  }
+
+  /** Whether no leader is known, and enough other voters are connected to elect one. */
+  get #isElecting(): boolean {
+    const { raft, hub } = this.#parts;
+    const { voters } = raft.confState;
+    return raft.leader === 0n && 2 * voters.filter((id) => hub.activeSince(id) >= 0).length > voters.length;
   }
 }

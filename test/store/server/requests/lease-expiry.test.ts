@@ -7,6 +7,9 @@ import { LeaseExpiry } from '../../../../src/store/server/requests/lease-expiry.
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 
+/** No transfer has elected this leader. */
+const succession = { termBegan: () => {}, termEnded: () => {}, whenKnown: (_id: bigint, cb: () => void) => cb() };
+
 /** The leader's, with a lease of two keys, in the middle of a transaction. Leadership is confirmed at once. */
 function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } {
   const lessor = new Lessor(new MemoryBackend((fn) => fn()));
@@ -15,6 +18,7 @@ function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } 
   const waiting: (() => void)[] = [];
   const parts = {
     lessor,
+    succession,
     raft: { isLeader: true },
     isQuarantined: () => false,
     clock: { now: () => 0, wall: () => 0 },
@@ -62,6 +66,7 @@ function behind(renewsEarly: boolean): { renew(id: bigint): unknown[]; apply(): 
   const parts = {
     lessor,
     indexer,
+    succession,
     raft: { isLeader: true },
     isQuarantined: () => false,
     clock: { now: () => 0 },
