@@ -44,15 +44,27 @@ export function stallRepeatedly(scene: FaultScene, rng: Rng, stalls: Stalls, tur
       node.pause();
       return stall(rng.pick([100, 400, 650]), () => node.resume());
     case 'restart':
-      node.terminate();
       return scene.when(
-        () => !node.up,
-        () => {
-          node.start();
-          scene.when(() => node.ready, next);
-        },
+        () => isAtRest(scene),
+        () => restart(scene, node, next),
       );
   }
+}
+
+/** Whether a member leads, and transfers nothing. A transferee that restarts during its election forgets the transfer, as after a crash. */
+function isAtRest(scene: FaultScene): boolean {
+  return newestLeader(scene)?.member?.inside.raft.status().leadTransferee === 0n;
+}
+
+function restart(scene: FaultScene, node: SimNode, then: () => void): void {
+  node.terminate();
+  scene.when(
+    () => !node.up,
+    () => {
+      node.start();
+      scene.when(() => node.ready, then);
+    },
+  );
 }
 
 /** Calls MoveLeader again and again, at intervals of up to `everyMs`, and does not wait for its responses. */
