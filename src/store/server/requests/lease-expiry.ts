@@ -40,7 +40,7 @@ type Callback<T> = (err: ServerError | null, value: T | null) => void;
  * Both expiry and renewal wait for a round of ReadIndex: a leader that was paused may have been deposed without knowing it. It would
  * confirm renewals that the new leader does not know, and revoke leases that were renewed there.
  *
- * A lease does not age while it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
+ * A lease gets back the time in which it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
  */
 export class LeaseExpiry {
   /** Leases that expired while this member led. */

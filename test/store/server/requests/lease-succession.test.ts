@@ -2,9 +2,12 @@ import { describe, expect, test } from 'vitest';
 import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { LeaseSituation } from '../../../../src/sim/selftest/scenarios/leases/scenario.js';
 import { leaseScenario } from '../../../../src/sim/selftest/scenarios/leases/scenario.js';
+import { Lessor } from '../../../../src/store/lease/index.js';
 import { MessageKind } from '../../../../src/store/raft/index.js';
 import type { Member } from '../../../../src/store/server/index.js';
+import { LeaseSuccession } from '../../../../src/store/server/requests/lease-succession.js';
 import { decodeLeaseTimes, encodeLeaseTimes } from '../../../../src/store/server/requests/lease-times-codec.js';
+import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 
 const ID = 7n;
@@ -185,6 +188,27 @@ test('an ordinary election restarts the TTLs, although the old leader still know
   old.resume();
   cluster.run(300);
   expect(cluster.left()).toBe(100);
+});
+
+test.each([
+  ['gives its times to another member, once it has stopped leading', 2n, false, 1],
+  ['gives no times to a dialer that is no member', 0n, false, 0],
+  ['gives no times if it has led in quarantine', 2n, true, 0],
+])('a leader %s', (_name, from, isQuarantined, count) => {
+  const lessor = new Lessor(new MemoryBackend((fn) => fn()));
+  const raft = { appliedIndex: 1, log: { lastIndex: 1, term: (index: number) => index } };
+  const parts = { env: { clock: { now: () => 0 } }, raft, lessor, isQuarantined: () => isQuarantined };
+  const succession = new LeaseSuccession(parts as never, 1000);
+  lessor.promote(0, 0);
+  succession.termBegan(1, () => {});
+  lessor.grant(ID, 10, 1);
+  const given: unknown[] = [];
+  succession.onRequest(from, { term: 1, limit: 10 }, (_err, response) => {
+    given.push(...(decodeLeaseTimes(response, 0)?.countdowns ?? []));
+  });
+  expect(given).toEqual([]);
+  succession.termEnded();
+  expect(given).toHaveLength(count);
 });
 
 describe('no lease ends early, and an abandoned one ends within twice its TTL and five election timeouts', () => {
