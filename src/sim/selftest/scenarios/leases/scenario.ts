@@ -4,7 +4,6 @@ import { AS_ROOT } from '../../../caller.js';
 import { SimCluster } from '../../../env/cluster.js';
 import { FaultInjector } from '../../faults/injector.js';
 import { FaultScene } from '../../faults/scene.js';
-import { drawFault } from '../../run/draw-faults.js';
 import { send } from '../../workload/requests.js';
 import type { Stalls } from './disturbances.js';
 import { IGNORED, moveLeaderRepeatedly, STALL_KINDS, stallRepeatedly } from './disturbances.js';
@@ -90,10 +89,14 @@ function disturb(scene: FaultScene, rng: Rng, { members, stalls, moveEveryMs, ha
   if (stalls !== null) stallRepeatedly(scene, rng.split('stalls'), stalls);
   if (moveEveryMs > 0) moveLeaderRepeatedly(scene, rng.split('moves'), moveEveryMs);
   if (!hasFailures) return;
-  const faults = Array.from({ length: 20 }, (_, i) => {
-    const fault = drawFault(i, rng.below(FAILURES_MS), rng.pick(FAILURES), members, rng);
-    return { ...fault, forMs: Math.min(fault.forMs, 3000) };
-  });
+  const faults = Array.from({ length: 20 }, (_, id) => ({
+    id,
+    at: rng.below(FAILURES_MS),
+    kind: rng.pick(FAILURES),
+    who: [rng.chance(1, 2) ? -1 : rng.below(members)],
+    forMs: rng.pick([100, 700, 1500, 3000]),
+    n: rng.below(1 << 16),
+  }));
   new FaultInjector(scene.cluster, () => {}).start(faults, rng.split('failures'));
 }
 
