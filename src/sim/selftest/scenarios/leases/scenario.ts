@@ -3,6 +3,7 @@ import { Rng } from '../../../../base/util/rng.js';
 import { AS_ROOT } from '../../../caller.js';
 import { SimCluster } from '../../../env/cluster.js';
 import { FaultInjector } from '../../faults/injector.js';
+import { faultOf } from '../../faults/registry.js';
 import { FaultScene } from '../../faults/scene.js';
 import { send } from '../../workload/requests.js';
 import type { Stalls } from './disturbances.js';
@@ -89,14 +90,19 @@ function disturb(scene: FaultScene, rng: Rng, { members, stalls, moveEveryMs, ha
   if (stalls !== null) stallRepeatedly(scene, rng.split('stalls'), stalls);
   if (moveEveryMs > 0) moveLeaderRepeatedly(scene, rng.split('moves'), moveEveryMs);
   if (!hasFailures) return;
-  const faults = Array.from({ length: 20 }, (_, id) => ({
-    id,
-    at: rng.below(FAILURES_MS),
-    kind: rng.pick(FAILURES),
-    who: [rng.chance(1, 2) ? -1 : rng.below(members)],
-    forMs: rng.pick([100, 700, 1500, 3000]),
-    n: rng.below(1 << 16),
-  }));
+  const faults = Array.from({ length: 20 }, (_, id) => {
+    const kind = rng.pick(FAILURES);
+    const who = [rng.chance(1, 2) ? -1 : rng.below(members)];
+    if (faultOf(kind).victims === 'link') who.push(rng.below(members));
+    return {
+      id,
+      at: rng.below(FAILURES_MS),
+      kind,
+      who,
+      forMs: rng.pick([100, 700, 1500, 3000]),
+      n: rng.below(1 << 16),
+    };
+  });
   new FaultInjector(scene.cluster, () => {}).start(faults, rng.split('failures'));
 }
 
