@@ -57,7 +57,7 @@ class Aged extends Serving {
   transfer(to = this.follower): void {
     const old = this.lead;
     this.beginTransfer(to);
-    this.run(3000, () => memberOf(to).lessor.isPrimary && !memberOf(old).lessor.isPrimary);
+    this.run(3000, () => memberOf(to).inside.lessor.isPrimary && !memberOf(old).inside.lessor.isPrimary);
     expect(this.lead).toBe(to);
   }
 
@@ -184,7 +184,7 @@ test('an ordinary election restarts the TTLs, although the old leader still know
   const cluster = new Aged();
   const old = cluster.lead;
   old.pause();
-  cluster.run(5000, () => cluster.members().filter(({ lessor }) => lessor.isPrimary).length === 2);
+  cluster.run(5000, () => cluster.members().filter(({ inside }) => inside.lessor.isPrimary).length === 2);
   old.resume();
   cluster.run(300);
   expect(cluster.left()).toBe(100);
