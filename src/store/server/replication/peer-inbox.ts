@@ -45,8 +45,7 @@ export class PeerInbox implements PeerHandlers {
     for (const message of messages) {
       if (message.kind === MessageKind.Heartbeat) ticker.heartbeat();
       else if (message.kind === MessageKind.HeartbeatResp) linkWatch.heartbeatAnswered(from);
-      else if (message.kind === MessageKind.TimeoutNow || message.kind === MessageKind.Vote)
-        succession.beforeStep(message);
+      if (message.term > raft.term || message.kind === MessageKind.TimeoutNow) succession.beforeStep(message);
       if (!this.#hasNoRoomFor(message)) this.#step(message);
       if (raft.lostEntries.lostIndex > 0 && !raft.lostEntries.withholdsVote) return this.#stopForRepair();
     }

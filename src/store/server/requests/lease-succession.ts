@@ -7,7 +7,7 @@ import { decodeLeaseTimes, encodeLeaseTimes } from './lease-times-codec.js';
 
 export interface LeaseSuccessionParts {
   readonly env: { readonly clock: Clock; readonly timers: Timers };
-  readonly raft: Pick<Raft, 'id' | 'term' | 'leader' | 'log' | 'appliedIndex' | 'confState'>;
+  readonly raft: Pick<Raft, 'id' | 'term' | 'leader' | 'log' | 'appliedIndex' | 'confState' | 'status'>;
   readonly hub: Pick<PeerHub, 'request' | 'activeSince'>;
   readonly lessor: Lessor;
   readonly isQuarantined: () => boolean;
@@ -89,15 +89,22 @@ export class LeaseSuccession {
     this.#electionMs = electionMs;
   }
 
-  /** Notes a transfer. The transferee sees it in MsgTimeoutNow. The others see it in the request for votes, and may win if that one fails. */
+  /** Notes a transfer. Called with MsgTimeoutNow, and with each message of a higher term. */
   beforeStep(message: Message): void {
-    const { raft } = this.#parts;
-    const isVote = message.kind === MessageKind.Vote;
-    const term = isVote ? message.term - 1 : message.term;
-    const leader = isVote ? raft.leader : message.from;
-    if (term !== raft.term || leader === 0n || (isVote && !message.isForTransfer)) return;
+    const { term } = this.#parts.raft;
+    const leader = this.#transferringLeader(message);
+    if (leader === 0n) return;
     for (const old of this.#transfers.values()) if (!this.#isRecent(old)) this.#transfers.delete(old.term);
     this.#transfers.set(term, { leader, term, seenAt: this.#clock.now() });
+  }
+
+  /** Returns the leader of our term if it transfers leadership, or else 0n. Every voter must know, since the transferee may not win. */
+  #transferringLeader({ kind, term, from, isForTransfer }: Message): bigint {
+    const { raft } = this.#parts;
+    if (kind === MessageKind.TimeoutNow) return term === raft.term ? from : 0n;
+    if (kind === MessageKind.Vote && isForTransfer && term === raft.term + 1) return raft.leader;
+    // The request for our vote may have been lost.
+    return raft.status().leadTransferee === 0n ? 0n : raft.id;
   }
 
   #isRecent({ seenAt }: Transfer): boolean {

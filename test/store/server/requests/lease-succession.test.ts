@@ -142,6 +142,22 @@ describe('a transfer of leadership', () => {
     expect(cluster.left()).toBeOneOf([57, 58]);
   });
 
+  test('keeps the times if the requests for votes are lost, and the old leader is elected again', () => {
+    const cluster = new Aged();
+    const { lead, follower } = cluster;
+    for (const { hub } of cluster.nodes.filter((node) => node !== lead).map((node) => memberOf(node).inside)) {
+      const send = hub.send.bind(hub);
+      hub.send = (message) => {
+        if (message.kind !== MessageKind.Vote && message.kind !== MessageKind.PreVote) send(message);
+      };
+    }
+    cluster.beginTransfer(follower);
+    cluster.run(1000, () => !memberOf(lead).inside.raft.isLeader);
+    expect(cluster.leader()).toBeNull();
+    cluster.run(5000, () => cluster.leader() === lead);
+    expect(cluster.left()).toBeLessThanOrEqual(61);
+  });
+
   test('does not shorten a lease that the successor has renewed, or granted again, before the times arrive', () => {
     for (const isGrantedAgain of [false, true]) {
       const cluster = new Aged();
