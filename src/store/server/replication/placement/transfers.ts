@@ -171,16 +171,17 @@ export class Transfers {
     while (isWanted() && disk.wait!.timeoutsLeft > 0) yield* this.#sleep();
     if (!isWanted()) return;
     const { stuckAt, waitedMs } = disk.wait!;
+    const { logHangs } = disk;
     // The time of the last sync says nothing of a log that hangs now, so this member's own vote does not count then.
-    if (disk.logHangs) responses.delete(raft.id);
+    if (logHangs) responses.delete(raft.id);
     const reason = { kind: 'disk', stuckAt, caughtUpIndex: lastIndex, limitMs } as const;
     const successor = this.#choose(factsOf(this.#parts, responses), reason);
     if (successor === undefined) return;
-    this.#log.warn(`the disk of the ${disk.logHangs ? 'log' : 'store'} hangs; handing leadership over`, {
+    this.#log.warn(`the disk of the ${logHangs ? 'log' : 'store'} hangs; handing leadership over`, {
       'waited-ms': waitedMs,
       'transferee-member-id': hex(successor.id),
     });
-    this.#transfer(successor.id, { withoutOwnVote: disk.logHangs && canGoOn });
+    this.#transfer(successor.id, { withoutOwnVote: logHangs && canGoOn });
   }
 
   *#forStop(): Task<void> {
