@@ -41,18 +41,19 @@ export function skewed({ nodes, skewed: ever }: SimCluster): string | null {
   const up = nodes.filter((node) => node.ready && !node.leaving);
   const some = up.filter(hasSkew);
   const none = up.filter((node) => !hasSkew(node));
-  if (some.length === 0 || none.length === 0) return disarm(up);
+  const alarm = disarm(up);
+  if (alarm !== null || some.length === 0 || none.length === 0) return alarm;
   return `the states of ${some.map((node) => node.name).join(' ')} differ, and nobody has done anything about it`;
 }
 
-/** Disarms the CORRUPT alarm of that time, which blocks everything else. */
+/** Disarms the CORRUPT alarm of that time, which blocks everything else. So an operator accepts the state of the majority. */
 function disarm(nodes: readonly SimNode[]): string | null {
   const [node] = nodes;
   const found = node?.member?.alarms().find(({ alarm }) => alarm === AlarmType.CORRUPT);
   if (node === undefined || found === undefined) return null;
   const req = { ...found, action: AlarmAction.DEACTIVATE };
   node.enter((member) => member.alarm(req, AS_ROOT, { ok: () => {}, fail: () => {} }));
-  return 'the members are equal, and CORRUPT is raised';
+  return 'CORRUPT is raised';
 }
 
 /**

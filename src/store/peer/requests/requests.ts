@@ -51,6 +51,8 @@ export interface PeerRequests {
       format: number;
       points: HashPoints;
       isQuarantined?: boolean;
+      /** The state comes from a snapshot, and the other voters have not agreed with it yet. */
+      isCopy?: boolean;
       /** The content hash. It `isNeeded` if the member has no state hash. It began at the index `since`, which is 0 if there is none. */
       content?: { isNeeded: boolean; appliedIndex: number; since: number; isScanning: boolean; points: HashPoints };
     };

@@ -2,10 +2,11 @@ import { hex } from '../../../base/util/bytes/hex.js';
 import { majority } from '../../../base/util/majority.js';
 import type { PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { MemberParts } from '../replication/parts.js';
+import { AlarmType } from '../state/alarms.js';
 import type { ContentHashParts } from './content-hash.js';
 import { ContentHash, mustBegin } from './content-hash.js';
 import type { Trails, Verdict } from './hash-trail.js';
-import { confirmedIndex, HashTrail, judge } from './hash-trail.js';
+import { confirmedIndex, differingSides, HashTrail, isUncontested, judge } from './hash-trail.js';
 import type { Quarantine } from './quarantine.js';
 
 /** Version of the hashes. Hashes of different versions must not be compared. */
@@ -14,13 +15,16 @@ const FORMAT = 1;
 const OWN_INTERVALS = 3;
 /** First pause after a comparison that has not covered the entry in doubt, ms. It doubles up to the leader's interval. */
 const RETRY_MS = 100;
+const LOG_EVERY_MS = 60_000;
 
 type Report = ResponseOf<'state-hashes'>;
 
 /** What the members that have responded say of their states, this member included. */
 type Reports = ReadonlyMap<bigint, Report>;
 
-export interface DivergenceParts extends ContentHashParts, Pick<MemberParts, 'env' | 'raft' | 'hub' | 'memberId'> {
+export interface DivergenceParts
+  extends ContentHashParts,
+    Pick<MemberParts, 'env' | 'raft' | 'hub' | 'memberId' | 'alarms'> {
   readonly quarantine: Pick<Quarantine, 'hasPublished' | 'doesHashCount' | 'diverged' | 'confirmed' | 'replaced'>;
   /** Called when no majority has the same state. */
   readonly undecided: () => void;
@@ -46,6 +50,10 @@ export class Divergence {
   /** The index that a verdict on this member must still cover, or null. After a start, any verdict will do. */
   #inDoubt: number | null = 0;
   #retryMs = RETRY_MS;
+  /** Whether the state comes from a snapshot, and the other voters have not agreed with it yet. It may repeat a wrong leader's. */
+  #isCopy = false;
+  #hasAwaitedOperator = false;
+  #logAt = 0;
   #beginAt = 0;
   #beginMs: number;
   /** The members that were told the hashes of the present state. A verdict of any other is about a state that was replaced since. */
@@ -84,6 +92,8 @@ export class Divergence {
     this.#trail.clear();
     this.#content.replaced();
     this.#told.clear();
+    this.#isCopy = true;
+    this.#hurry();
     this.applied(this.#parts.backend.appliedIndex);
     this.#parts.quarantine.replaced();
   }
@@ -94,6 +104,10 @@ export class Divergence {
    */
   compareSoon(): void {
     this.#inDoubt = this.#parts.raft.commitIndex;
+    this.#hurry();
+  }
+
+  #hurry(): void {
     this.#retryMs = RETRY_MS;
     this.#selfAt = 0;
   }
@@ -101,6 +115,10 @@ export class Divergence {
   /** Judges this member, when that is due. */
   tickSelf(now: number): void {
     const { env, quarantine } = this.#parts;
+    // The operator who disarms the alarm accepts the majority with its copies.
+    const awaitsOperator = this.#isCopy && this.#awaitsOperator;
+    if (this.#hasAwaitedOperator && !awaitsOperator) this.#isCopy = false;
+    this.#hasAwaitedOperator = awaitsOperator;
     // Until it has published itself, the member may be replaying the log of other voters than today's.
     if (this.#off || now < this.#selfAt || this.#isJudgingSelf || !quarantine.hasPublished) return;
     this.#selfAt = now + OWN_INTERVALS * this.#everyMs;
@@ -108,7 +126,7 @@ export class Divergence {
     this.#ask({ withRecent: true }, (reports) => {
       this.#isJudgingSelf = false;
       this.#judgeSelf(reports);
-      if (this.#inDoubt === null) return;
+      if (this.#inDoubt === null && !this.#isCopy) return;
       this.#selfAt = Math.min(this.#selfAt, env.clock.now() + this.#retryMs);
       this.#retryMs = Math.min(2 * this.#retryMs, this.#everyMs);
     });
@@ -126,6 +144,11 @@ export class Divergence {
       this.#judgeAll(reports);
       this.#maybeBegin(reports);
     });
+  }
+
+  /** Whether CORRUPT is raised because no majority has agreed. Nobody is judged then, since a restart forgets that a member is a copy. */
+  get #awaitsOperator(): boolean {
+    return this.#parts.alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === 0n);
   }
 
   get #others(): bigint[] {
@@ -154,6 +177,7 @@ export class Divergence {
       format: FORMAT,
       points: this.#trail.points(request),
       isQuarantined: !this.#parts.quarantine.doesHashCount,
+      isCopy: this.#isCopy,
       content: this.#content.report(request),
     };
   }
@@ -163,7 +187,8 @@ export class Divergence {
     const { voters } = raft.confState;
     const quarantined = quarantinedAmong(reports);
     const kinds = comparableTrails(reports, memberId).map((trails) => atIndexesOf(memberId, trails));
-    const verdicts = kinds.flatMap((trails) => judge(trails, voters, quarantined) ?? []);
+    const verdicts = kinds.flatMap((trails) => this.#judge(trails, reports) ?? []);
+    if (this.#isCopy) this.#isCopy = !kinds.some((trails) => isUncontested(memberId, trails, voters, quarantined));
     const own = verdicts.find(({ diverged }) => diverged.includes(memberId));
     if (own !== undefined) {
       this.#inDoubt = null;
@@ -180,9 +205,9 @@ export class Divergence {
   }
 
   #judgeAll(reports: Reports): void {
-    const { raft, hub, memberId, quarantine, undecided } = this.#parts;
+    const { hub, memberId, quarantine, undecided } = this.#parts;
     for (const trails of comparableTrails(reports, memberId)) {
-      const verdict = judge(trails, raft.confState.voters, quarantinedAmong(reports));
+      const verdict = this.#judge(trails, reports);
       if (verdict === null) continue;
       if (verdict.undecided) return undecided();
       const { index, diverged } = verdict;
@@ -191,6 +216,28 @@ export class Divergence {
       for (const id of diverged) if (id !== memberId) hub.request(id, 'diverged', told, this.#everyMs, () => {});
       if (diverged.includes(memberId)) quarantine.diverged(index, sound);
     }
+  }
+
+  /** Returns the verdict on some trails, and logs a difference between voters that it leaves open. */
+  #judge(trails: Trails, reports: Reports): Verdict | null {
+    const { env, raft, log } = this.#parts;
+    const { voters } = raft.confState;
+    const quarantined = quarantinedAmong(reports);
+    const copies = [...reports].filter(([, { isCopy }]) => isCopy === true).map(([id]) => id);
+    const verdict = this.#awaitsOperator ? null : judge(trails, voters, quarantined, copies);
+    if (verdict?.undecided === false || env.clock.now() < this.#logAt) return verdict;
+    const trusted = voters.filter((id) => !quarantined.includes(id));
+    const sides = differingSides(trails, trusted);
+    if (sides.length === 0) return verdict;
+    this.#logAt = env.clock.now() + LOG_EVERY_MS;
+    log.error(
+      'voters differ, and no majority shows which are right; see "Members disagree" in the troubleshooting page',
+      {
+        'equal-members': sides.map((side) => side.map(hex).join(' ')),
+        'copied-from-a-snapshot': copies.map(hex),
+      },
+    );
+    return verdict;
   }
 
   /** Logs a verdict. @returns the voters that it does not name */

@@ -80,43 +80,72 @@ export interface Verdict {
   readonly index: number;
   /** Members whose hash differs from the majority's. */
   readonly diverged: readonly bigint[];
-  /** All voters answered, and no majority has the same hash. */
+  /** All voters answered, and no majority that counts has the same hash. */
   readonly undecided: boolean;
+}
+
+/** Returns the members' hashes at each index, from the highest index down. */
+function byIndex(trails: Trails): [index: number, hashes: Map<bigint, number>][] {
+  const all = new Map<number, Map<bigint, number>>();
+  for (const [id, points] of trails) {
+    for (const [index, hash] of points) all.set(index, (all.get(index) ?? new Map()).set(id, hash));
+  }
+  return [...all].sort((a, b) => b[0] - a[0]);
+}
+
+/** Groups those of `members` that have a hash by that hash. */
+function sidesOf(hashes: ReadonlyMap<bigint, number>, members: readonly bigint[]): bigint[][] {
+  const sides = new Map<number, bigint[]>();
+  for (const [id, hash] of hashes) if (members.includes(id)) sides.set(hash, [...(sides.get(hash) ?? []), id]);
+  return [...sides.values()];
 }
 
 /**
  * Finds diverged members. The hash that a majority of the voters has at an index is right; any other is wrong.
  * @param trails points of the members that answered
  * @param quarantined members whose hashes decide nothing, since they are known to have differed
- * @returns null if no difference was found
+ * @param copies members that count for no majority, since their state may only repeat that of another voter
+ * @returns null if no difference was found, or if a voter that has not answered may still decide it
  */
-export function judge(trails: Trails, voters: readonly bigint[], quarantined: readonly bigint[] = []): Verdict | null {
-  const quorum = majority(voters.length);
-  const byIndex = new Map<number, Map<bigint, number>>();
-  for (const [id, points] of trails) {
-    for (const [index, hash] of points) {
-      let hashes = byIndex.get(index);
-      if (hashes === undefined) byIndex.set(index, (hashes = new Map()));
-      hashes.set(id, hash);
-    }
-  }
-  const indexes = [...byIndex.keys()].sort((a, b) => b - a);
-  for (const index of indexes) {
-    const hashes = byIndex.get(index) as Map<bigint, number>;
+export function judge(
+  trails: Trails,
+  voters: readonly bigint[],
+  quarantined: readonly bigint[] = [],
+  copies: readonly bigint[] = [],
+): Verdict | null {
+  const trusted = voters.filter((id) => !quarantined.includes(id));
+  for (const [index, hashes] of byIndex(trails)) {
     if (new Set(hashes.values()).size < 2) continue;
-    const votes = new Map<number, number>();
-    for (const voter of voters) {
-      const hash = hashes.get(voter);
-      if (hash !== undefined && !quarantined.includes(voter)) votes.set(hash, (votes.get(hash) ?? 0) + 1);
-    }
-    for (const [hash, count] of votes) {
-      if (count < quorum) continue;
-      const diverged = [...hashes].filter(([, other]) => other !== hash).map(([id]) => id);
+    const sides = sidesOf(hashes, trusted);
+    const right = sides.find((side) => side.filter((id) => !copies.includes(id)).length >= majority(voters.length));
+    if (right !== undefined) {
+      const diverged = [...hashes].filter(([, hash]) => hash !== hashes.get(right[0]!)).map(([id]) => id);
       return { index, diverged, undecided: false };
     }
-    if (votes.size > 1 && voters.every((voter) => hashes.has(voter))) return { index, diverged: [], undecided: true };
+    if (sides.length > 1 && voters.every((voter) => hashes.has(voter))) return { index, diverged: [], undecided: true };
   }
   return null;
+}
+
+/** Returns the groups of equal members at the highest index at which some of `members` differ, or nothing. */
+export function differingSides(trails: Trails, members: readonly bigint[]): bigint[][] {
+  const all = byIndex(trails).map(([, hashes]) => sidesOf(hashes, members));
+  return all.find((sides) => sides.length > 1) ?? [];
+}
+
+/** Whether the voters have one hash at some index, and would decide for it without the member `own`, which has it too. */
+export function isUncontested(
+  own: bigint,
+  trails: Trails,
+  voters: readonly bigint[],
+  quarantined: readonly bigint[],
+): boolean {
+  const others = voters.filter((id) => id !== own && !quarantined.includes(id));
+  const needed = Math.min(others.length, majority(voters.length));
+  return byIndex(trails).some(([, hashes]) => {
+    const [side, ...rest] = sidesOf(hashes, [own, ...others]);
+    return hashes.has(own) && rest.length === 0 && side!.length > needed;
+  });
 }
 
 /**

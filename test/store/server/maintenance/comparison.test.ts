@@ -194,6 +194,52 @@ describe('an imported cluster', () => {
   });
 });
 
+describe("a member that has got a wrong leader's snapshot", () => {
+  /** The leader and a sound member differ while the third is down. The third then catches up by a snapshot. */
+  function copied(): { harness: DiskHarness; sound: SimNode; copy: SimNode } {
+    const harness = filled(defaultSeed());
+    const [sound, copy] = harness.nodes.filter((node) => node !== harness.leader) as [SimNode, SimNode];
+    copy.crash('process');
+    changeInApply(harness, harness.leader!, DIFFERENCES['a lease']!);
+    harness.load(4000);
+    harness.until(HALF_A_MINUTE, 'it is logged', () => linesWith(harness, 'no majority shows').length > 0);
+    expect(sound.member!.alarms()).toEqual([]);
+    copy.start();
+    harness.until(HALF_A_MINUTE, 'it has the snapshot', () => linesWith(harness, 'applied snapshot').length > 0);
+    harness.cluster.run(HALF_A_MINUTE);
+    return { harness, sound, copy };
+  }
+
+  test('does not outvote the sound member, also after a restart', () => {
+    const { harness, sound, copy } = copied();
+    copy.crash('process');
+    copy.start();
+    harness.cluster.run(HALF_A_MINUTE);
+    expect([harness.failures, sound.member?.isDiverged]).toEqual([[], false]);
+    expect(sound.member!.alarms()).toEqual([{ memberId: 0n, alarm: wire.AlarmType.CORRUPT }]);
+  });
+
+  test('counts once the operator has disarmed the alarm', () => {
+    const { harness, sound } = copied();
+    const disarm = { action: wire.AlarmAction.DEACTIVATE, memberId: 0n, alarm: wire.AlarmType.CORRUPT };
+    append(harness, InternalKind.ALARM, wire.AlarmRequest.encode(disarm));
+    harness.until(HALF_A_MINUTE, 'the minority is found', () => harness.failures.length > 0);
+    expect(harness.failures.map(({ node }) => node)).toEqual([sound.name]);
+  });
+});
+
+test('a member that has got a snapshot counts once the others have agreed with it', () => {
+  const harness = filled(defaultSeed());
+  const [node, copy] = harness.nodes.filter((other) => other !== harness.leader) as [SimNode, SimNode];
+  copy.crash('process');
+  harness.load(4000);
+  copy.start();
+  harness.until(HALF_A_MINUTE, 'it has the snapshot', () => linesWith(harness, 'applied snapshot').length > 0);
+  harness.cluster.run(3000);
+  changeInApply(harness, node, DIFFERENCES['a lease']!);
+  expectRepair(harness, node);
+});
+
 test('compareSoon keeps trying while a peer is down, and then finds the difference before the next regular comparison', () => {
   const harness = filled(defaultSeed());
   const node = harness.follower();
