@@ -399,7 +399,8 @@ export class Member implements MemberApi, MemberEvents {
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
     this.#gate.asRoot(ctx, done, () => {
       const until = this.#services.deadlines.of(ctx);
-      const move = (): void => moveLeader({ ...this.inside, transfers: this.#services.transfers }, target, until, done);
+      const { transfers, leases } = this.#services;
+      const move = (): void => moveLeader({ ...this.inside, transfers, leases }, target, until, done);
       // Catch up first if the transferee is not a known voter: its promotion may not be applied here yet. Otherwise do not wait, since a
       // hanging disk may be the reason for the transfer.
       if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);

@@ -14,7 +14,7 @@ export interface LeaseExpiryParts {
   readonly clock: Clock;
   readonly indexer: ReadIndexer;
   readonly leaseLog: LeaseLog;
-  readonly succession: Pick<LeaseSuccession, 'termBegan' | 'termEnded' | 'whenKnown'>;
+  readonly succession: Pick<LeaseSuccession, 'termBegan' | 'termEnded' | 'whenKnown' | 'awaitsFirstTimes'>;
   /** Calls back at once, or when the open transaction has ended. */
   readonly mvcc: { whenReadable(cb: () => void): void };
   readonly isQuarantined: () => boolean;
@@ -55,6 +55,7 @@ export class LeaseExpiry {
   #term = 0;
   /** The last term in which this member has seen that all entries of earlier leaders, including their revokes, are applied. */
   #settledTerm = 0;
+  #gainedAt = 0;
   #nextCheck = 0;
   #checking = false;
   /** Last time at which a renewal could have been answered. */
@@ -73,6 +74,7 @@ export class LeaseExpiry {
 
   leadershipGained(term: number): void {
     this.#term = term;
+    this.#gainedAt = this.#clock.now();
     this.#ableAt = this.#clock.now();
     this.#lessor.promote(this.#clock.now(), this.#options.extendMs);
     // Check at once when times arrive, since the next transfer may come before the next tick.
@@ -84,6 +86,13 @@ export class LeaseExpiry {
     this.#noteAble();
     this.#parts.succession.termEnded();
     this.#lessor.demote();
+  }
+
+  /** Whether this new leader has yet to revoke the leases that are overdue. If every leader gave way before that, none would ever end. */
+  get isTakingOver(): boolean {
+    const isNew =
+      this.#leaderTerm !== 0 && this.#clock.now() < this.#gainedAt + TAKE_OVER_TIMEOUTS * this.#options.extendMs;
+    return isNew && (this.#parts.succession.awaitsFirstTimes || this.#checking);
   }
 
   /** Term in which this member decides on leases. It is 0 if the member does not lead, or is in quarantine. */
@@ -220,6 +229,8 @@ const CHECKPOINTS_AT_ONCE = 1000;
 const STALL_TIMEOUTS = 0.5;
 /** Expiry is postponed to at most this many election timeouts after the end of a stall, and only until a lease has got as much back. */
 const GRACE_TIMEOUTS = 2;
+/** Taking over needs three round trips, and counts as done after this many election timeouts. */
+const TAKE_OVER_TIMEOUTS = 2;
 
 function renewRefused(why: 'not-found' | 'not-primary', cb: Callback<number>): void {
   if (why === 'not-found') cb(null, 0);

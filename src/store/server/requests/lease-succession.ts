@@ -31,6 +31,7 @@ interface OwnTerm {
   readonly onAdopted: () => void;
   /** Whether the previous leader may still send times. */
   isFetching: boolean;
+  hasFirstTimes: boolean;
   /** Null while this member leads. */
   final: FinalCountdowns | null;
   /** Whether this member had applied the entries of earlier terms when it stopped leading. */
@@ -123,6 +124,7 @@ export class LeaseSuccession {
       previousIndex,
       onAdopted,
       isFetching: false,
+      hasFirstTimes: false,
       final: null,
       wasCaughtUp: false,
       request: null,
@@ -144,6 +146,7 @@ export class LeaseSuccession {
       const now = this.#clock.now();
       const batch = decodeLeaseTimes(response, now) ?? NO_TIMES;
       const isQuick = now - askedAt <= QUICK_TIMEOUTS * this.#electionMs;
+      own.hasFirstTimes = true;
       own.isFetching = batch.countdowns.length > 0;
       if (own.isFetching) this.#fetch(own, transfer, isQuick ? Math.min(2 * limit, BATCH_MAX) : limit);
       this.#adopt(own, batch);
@@ -162,6 +165,11 @@ export class LeaseSuccession {
     this.#parts.lessor.adopt(batch, this.#clock.now(), this.#electionMs);
     this.#wakeWaiting();
     if (batch.countdowns.length > 0) own.onAdopted();
+  }
+
+  /** Whether this member leads, and the times of the leases that end first are still on their way. */
+  get awaitsFirstTimes(): boolean {
+    return this.#current?.isFetching === true && !this.#current.hasFirstTimes;
   }
 
   /** Calls back once no time of the previous leader can shorten this lease, or this member does not lead. */

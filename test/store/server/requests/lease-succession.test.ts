@@ -15,17 +15,8 @@ const IGNORED = { ok: () => {}, fail: () => {} };
 
 const memberOf = (node: SimNode): Member => node.member as Member;
 
-/** A cluster whose lease of 100 s has 60 s left. */
-class Aged extends Serving {
-  constructor(size = 3, bystanders = 0) {
-    super({ size });
-    this.grant(100);
-    for (let i = 1; i <= bystanders; i++) {
-      this.lead.enter((member) => member.leaseGrant({ id: BigInt(-i), ttl: 80 }, NO_DEADLINE, IGNORED));
-    }
-    this.run(39_500);
-  }
-
+/** A cluster with one lease, whose leadership the test moves. */
+class Moved extends Serving {
   grant(ttl: number): void {
     expect(this.call(this.lead, (member, done) => member.leaseGrant({ id: ID, ttl }, NO_DEADLINE, done))).toBe('ok');
   }
@@ -57,7 +48,7 @@ class Aged extends Serving {
   transfer(to = this.follower): void {
     const old = this.lead;
     this.beginTransfer(to);
-    this.run(3000, () => memberOf(to).inside.lessor.isPrimary && !memberOf(old).inside.lessor.isPrimary);
+    this.run(5000, () => memberOf(to).inside.lessor.isPrimary && !memberOf(old).inside.lessor.isPrimary);
     expect(this.lead).toBe(to);
   }
 
@@ -74,6 +65,18 @@ class Aged extends Serving {
       hub.request = request;
       for (const deliver of held) node.enter(deliver);
     };
+  }
+}
+
+/** A cluster whose lease of 100 s has 60 s left. */
+class Aged extends Moved {
+  constructor(size = 3, bystanders = 0) {
+    super({ size });
+    this.grant(100);
+    for (let i = 1; i <= bystanders; i++) {
+      this.lead.enter((member) => member.leaseGrant({ id: BigInt(-i), ttl: 80 }, NO_DEADLINE, IGNORED));
+    }
+    this.run(39_500);
   }
 }
 
@@ -96,6 +99,16 @@ describe('a transfer of leadership', () => {
     expect(cluster.left()).toBeOneOf([60, 61]);
     cluster.run(47_000);
     expect(memberOf(cluster.lead).leases()).toEqual([ID]);
+  });
+
+  test.each([40, 120])('lets a lease end in time if each new leader is moved at once, over links of %i ms', (ms) => {
+    const cluster = new Moved({ net: { minDelayUs: 1000 * ms, maxDelayUs: 1000 * ms + 500 } });
+    cluster.grant(3);
+    const until = cluster.engine.now + 11_000_000;
+    const exists = (): boolean => memberOf(cluster.lead).leases().length > 0;
+    let transfers = 0;
+    for (; exists() && cluster.engine.now < until; transfers++) cluster.transfer();
+    expect([exists(), transfers > 1]).toEqual([false, true]);
   });
 
   test('keeps the times if the leader stops, also just after the transfer has begun', () => {
