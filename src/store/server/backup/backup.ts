@@ -223,9 +223,11 @@ export class Backup {
   }
 
   #chooseRole(now: number, { isBehind }: { isBehind: boolean }): void {
-    const { raft, backend } = this.#parts;
+    const { raft, hub, backend } = this.#parts;
+    // A learner or a removed member never campaigns, so it keeps the leader that it has lost.
+    const hasLeader = raft.isLeader || (raft.leader !== 0n && hub.activeSince(raft.leader) >= 0);
     // Only a current member may be primary. A member that is cut off or behind must not choose the history or delete old files.
-    const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
+    const isCurrent = hasLeader && backend.appliedTerm === raft.term;
     if (this.#wasLeader && !raft.isLeader) this.#become('standby');
     this.#wasLeader = raft.isLeader;
     if (this.#role === 'standby') {

@@ -57,6 +57,7 @@ export class Member extends Machine {
   };
   /** The requests to peers. A peer without a response refuses, as an etcd does. */
   readonly hub = {
+    activeSince: (_id: bigint): number => 0,
     sent: [] as { to: bigint; kind: string; body: Status; limitMs: number; at: number }[],
     ms: 0,
     answer: (_id: bigint): unknown => undefined,

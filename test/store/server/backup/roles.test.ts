@@ -190,6 +190,7 @@ describe('a follower', () => {
 
   test.each<[string, (member: Member) => unknown]>([
     ['knows no leader', (member) => member.setLeader(0n)],
+    ['is not connected to its leader', (member) => Object.assign(member.hub, { activeSince: () => -1 })],
     ["has not applied an entry of the leader's term", (member) => member.raft.term++],
   ])('does not become the primary while it %s', (_, change) => {
     const { member, run, heartbeats } = newUploader();
