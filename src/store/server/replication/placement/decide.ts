@@ -51,6 +51,8 @@ export interface Election {
   readonly caughtUpIndex: number;
   /** A vote counts if its sync and its round trip each take at most this long. */
   readonly limitMs: number;
+  /** Whether a voter counts that only the successor reaches, although nothing is known of its disk. */
+  readonly countsUnreached?: boolean;
 }
 
 export interface Conditions extends Election {
@@ -138,13 +140,16 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
  * Whether a successor would get the votes of a quorum before its election times out. Each vote, and also its own, is synced to a log first.
  * A leader that gave way without that would leave the cluster without a leader for seconds, or beside an etcd for good.
  */
-function canWin(successor: Voter, voters: readonly Voter[], { caughtUpIndex, limitMs }: Election): boolean {
+function canWin(successor: Voter, { leader, voters }: Facts, election: Election): boolean {
+  const { caughtUpIndex, limitMs, countsUnreached = false } = election;
   // An etcd reports no time. It counts if it has caught up.
   const syncsInTime = ({ fitness, report, match }: Voter): boolean =>
     fitness === 'etcd' ? match >= caughtUpIndex : fitness !== 'silent' && report !== null && report.voteMs <= limitMs;
   const isNear = (voter: Voter): boolean =>
     voter === successor || (linkBetween(successor, voter)?.lowMs ?? Number.POSITIVE_INFINITY) <= limitMs;
-  const votes = voters.filter((voter) => syncsInTime(voter) && isNear(voter));
+  const mayCount = ({ id, connectedSince }: Voter): boolean =>
+    countsUnreached && successor.report !== null && connectedSince < 0 && id !== leader;
+  const votes = voters.filter((voter) => (syncsInTime(voter) || mayCount(voter)) && isNear(voter));
   return votes.includes(successor) && votes.length >= majority(voters.length);
 }
 
@@ -197,10 +202,10 @@ function suits(voter: Voter, facts: Facts, reason: Reason): boolean {
     case 'departure':
       return fitness === 'fit' || fitness === 'etcd';
     case 'disk':
-      return match > reason.stuckAt && canWin(voter, facts.voters, reason);
+      return match > reason.stuckAt && canWin(voter, facts, reason);
     case 'links':
       if (fitness !== 'fit' || match < reason.caughtUpIndex) return false;
-      return canWin(voter, facts.voters, reason) && gainOf(voter, facts, reason) !== null;
+      return canWin(voter, facts, reason) && gainOf(voter, facts, reason) !== null;
   }
 }
 

@@ -51,6 +51,21 @@ function expectLeaderGoesOn(fault: Fault, afterMs: number, victimIndex: number):
   expect(harness.term).toBe(term);
 }
 
+test('a leader whose disk hangs for good gives way, although it reaches only half of the voters that still work', () => {
+  const { cluster, scene, leader, followers } = new HandOverHarness(new Rng(1), { size: 5 });
+  const [near, , far, dead] = followers as SimNode[];
+  dead!.crash('process');
+  scene.cut(scene.pairs([leader], [far!]), FOR_GOOD_MS);
+  leader.hangDisk();
+  let isWritten = false;
+  const done = { ok: () => (isWritten = true), fail: () => {} };
+  for (let seconds = 0; seconds < 15 && !isWritten; seconds++) {
+    near!.enter((member) => send(member, PUT, done));
+    cluster.run(1000);
+  }
+  expect(isWritten).toBe(true);
+});
+
 describe.each([0, 1])('a leader with a slow disk goes on without an election if follower %i', (victimIndex) => {
   test.each(Object.keys(FAULTS))('%s just before or as the transfer begins', (name) => {
     for (const afterMs of [250, 350, 1000]) expectLeaderGoesOn(FAULTS[name]!, afterMs, victimIndex);
