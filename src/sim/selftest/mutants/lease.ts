@@ -74,7 +74,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'lease-tells-restarted-ttl',
     breaks: 'a new leader tells a client the full TTL of a lease, and then shortens it to the time of the old leader',
     settings: UNDER_TRANSFERS,
-    edits: [{ file: SUCCESSION, from: 'this.#current?.isFetching === true', to: 'false' }],
+    edits: [{ file: SUCCESSION, from: 'this.#parts.lessor.isRestarted(id)', to: 'false' }],
   },
   {
     name: 'lease-of-key-lost-in-checkpoint',
