@@ -153,16 +153,17 @@ export class ApiModel {
     cluster.waitUntil(cluster.nowMs + 2 * LEASE_CHECK_MS);
     this.#timeToLive(node, { ttl: ttl - 1, grantedTtl: ttl, keys: [key] }, 'just after its grant');
     let latest = cluster.nowMs + 1000 * ttl;
+    let hasNewLeader = false;
     for (const extension of [...extensions, null]) {
       cluster.waitUntil(earliest - MARGIN_MS);
       this.#timeToLive(node, { ttl: 0, grantedTtl: ttl, keys: [key] }, `${MARGIN_MS} ms before its end`);
       if (extension === null) break;
       const began = cluster.nowMs;
-      const hasNewLeader = extension === 'new leader' && cluster.moveLeader();
+      // A transfer adds an election timeout and the time that the remaining times travel, but only once between two renewals.
+      hasNewLeader = !hasNewLeader && extension === 'new leader' && cluster.moveLeader();
       if (!hasNewLeader) this.#renew(node, ttl);
-      const lifeMs = 1000 * ttl + (hasNewLeader ? ELECTION_MS : 0);
-      earliest = began + lifeMs;
-      latest = cluster.nowMs + lifeMs;
+      earliest = hasNewLeader ? earliest + ELECTION_MS : began + 1000 * ttl;
+      latest = hasNewLeader ? latest + ELECTION_MS + cluster.nowMs - began : cluster.nowMs + 1000 * ttl;
     }
     if (isRenewedLate) {
       // A renewal in time fixes the lease's end to within the duration of that call.
