@@ -49,6 +49,8 @@ export class Divergence {
   #isJudgingSelf = false;
   /** The index that a verdict on this member must still cover, or null. After a start, any verdict will do. */
   #inDoubt: number | null = 0;
+  /** The highest index at which a majority had this member's hash at its last comparison. */
+  #confirmed = -1;
   #retryMs = RETRY_MS;
   /** Whether the state comes from a snapshot, and the other voters have not agreed with it yet. It may repeat a wrong leader's. */
   #isCopy = false;
@@ -122,6 +124,8 @@ export class Divergence {
     // Until it has published itself, the member may be replaying the log of other voters than today's.
     if (this.#off || now < this.#selfAt || this.#isJudgingSelf || !quarantine.hasPublished) return;
     this.#selfAt = now + OWN_INTERVALS * this.#everyMs;
+    // A hash changes only in an apply, so an idle member that was confirmed has nothing to ask.
+    if (this.#inDoubt === null && !this.#isCopy && this.#confirmed === this.#parts.backend.appliedIndex) return;
     this.#isJudgingSelf = true;
     this.#ask({ withRecent: true }, (reports) => {
       this.#isJudgingSelf = false;
@@ -189,6 +193,7 @@ export class Divergence {
     const kinds = comparableTrails(reports, memberId).map((trails) => atIndexesOf(memberId, trails));
     const verdicts = kinds.flatMap((trails) => this.#judge(trails, reports) ?? []);
     if (this.#isCopy) this.#isCopy = !kinds.some((trails) => isUncontested(memberId, trails, voters, quarantined));
+    this.#confirmed = -1;
     const own = verdicts.find(({ diverged }) => diverged.includes(memberId));
     if (own !== undefined) {
       this.#inDoubt = null;
@@ -199,6 +204,7 @@ export class Divergence {
       ...kinds.map((trails) => confirmedIndex(trails.get(memberId) ?? [], trails, voters, quarantined)),
     );
     quarantine.confirmed(confirmed);
+    if (quarantine.doesHashCount) this.#confirmed = confirmed;
     if (this.#inDoubt === null || confirmed < this.#inDoubt) return;
     this.#inDoubt = null;
     if (reports.size > 1) log.info('a majority has the same state as this member', { 'applied-index': confirmed });
