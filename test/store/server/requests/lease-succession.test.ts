@@ -3,7 +3,7 @@ import type { SimNode } from '../../../../src/sim/env/node.js';
 import type { LeaseSituation } from '../../../../src/sim/selftest/scenarios/leases/scenario.js';
 import { leaseScenario } from '../../../../src/sim/selftest/scenarios/leases/scenario.js';
 import { Lessor } from '../../../../src/store/lease/index.js';
-import { MessageKind } from '../../../../src/store/raft/index.js';
+import { MessageKind, Role } from '../../../../src/store/raft/index.js';
 import type { Member } from '../../../../src/store/server/index.js';
 import { LeaseSuccession } from '../../../../src/store/server/requests/lease-succession.js';
 import { decodeLeaseTimes, encodeLeaseTimes } from '../../../../src/store/server/requests/lease-times-codec.js';
@@ -240,6 +240,22 @@ test.each([
   expect(given).toHaveLength(count);
 });
 
+test('a transferee that is stopped while it waits for its votes passes leadership and the times on', () => {
+  const cluster = new Moved({ size: 5, net: { minDelayUs: 40_000, maxDelayUs: 40_500 } });
+  cluster.grant(60);
+  cluster.run(20_000);
+  const { follower } = cluster;
+  const { raft } = memberOf(follower).inside;
+  cluster.beginTransfer(follower);
+  cluster.run(5000, () => raft.role === Role.Candidate);
+  cluster.run(10);
+  follower.terminate();
+  cluster.run(900);
+  expect(follower.up).toBe(false);
+  expect(cluster.nodes.some(({ member }) => member?.inside.raft.isLeader)).toBe(true);
+  expect(cluster.left()).toBeLessThan(45);
+});
+
 describe('no lease ends early, and an abandoned one ends within twice its TTL and five election timeouts', () => {
   const calm: LeaseSituation = {
     members: 3,
@@ -256,6 +272,11 @@ describe('no lease ends early, and an abandoned one ends within twice its TTL an
     ['while MoveLeader is called in a loop', { moveEveryMs: 200 }],
   ])('%s', (_name, situation) => {
     expect(leaseScenario(1, { ...calm, ...situation })).toBeNull();
+  });
+
+  test('while members are made the transferee just after their restart', () => {
+    const stalls = { kinds: ['restart'], victims: 'any', gapMs: 300 } as const;
+    expect(leaseScenario(137, { ...calm, stalls, moveEveryMs: 200 })).toBeNull();
   });
 });
 

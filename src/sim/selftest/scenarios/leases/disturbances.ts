@@ -13,11 +13,6 @@ export interface Stalls {
   readonly gapMs: number;
 }
 
-/** The clusters in which a member restarts. It campaigns early if it sees no leader, which can turn a transfer into an ordinary election. */
-const restarting = new WeakSet<FaultScene>();
-/** A member that has served for this long no longer campaigns early, ms. */
-const STARTED_MS = 500;
-
 export const IGNORED = { ok: () => {}, fail: () => {} };
 
 /** Returns the member that leads the newest term. */
@@ -49,33 +44,17 @@ export function stallRepeatedly(scene: FaultScene, rng: Rng, stalls: Stalls, tur
       node.pause();
       return stall(rng.pick([100, 400, 650]), () => node.resume());
     case 'restart':
-      return scene.when(
-        () => isAtRest(scene),
-        () => restart(scene, node, next),
-      );
+      return restart(scene, node, next);
   }
 }
 
-/** Whether a member leads, and transfers nothing. A transferee that restarts during its election forgets the transfer, as after a crash. */
-function isAtRest(scene: FaultScene): boolean {
-  return newestLeader(scene)?.member?.inside.raft.status().leadTransferee === 0n;
-}
-
 function restart(scene: FaultScene, node: SimNode, then: () => void): void {
-  const end = (): void => {
-    restarting.delete(scene);
-    then();
-  };
-  restarting.add(scene);
   node.terminate();
   scene.when(
     () => !node.up,
     () => {
       node.start();
-      scene.when(
-        () => node.ready,
-        () => scene.later(STARTED_MS, end),
-      );
+      scene.when(() => node.ready, then);
     },
   );
 }
@@ -85,7 +64,7 @@ export function moveLeaderRepeatedly(scene: FaultScene, rng: Rng, everyMs: numbe
   scene.later(rng.between(everyMs / 2, everyMs), () => moveLeaderRepeatedly(scene, rng, everyMs));
   const leader = newestLeader(scene);
   const target = rng.pick(scene.others(leader === undefined ? [] : [leader]));
-  if (restarting.has(scene) || leader?.ready !== true || !target.ready || target.member === null) return;
+  if (leader?.ready !== true || !target.ready || target.member === null) return;
   const { memberId } = target.member;
   leader.enter((member) => member.moveLeader(memberId, AS_ROOT, IGNORED));
 }

@@ -3,6 +3,7 @@ import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { Task } from '../../../../base/util/time/task.js';
 import { begin, runTask, wait } from '../../../../base/util/time/task.js';
 import type { RequestHandlers } from '../../../peer/index.js';
+import { Role } from '../../../raft/index.js';
 import { requestTimeoutMs } from '../../config.js';
 import type { DiskWatch } from '../disk-watch.js';
 import { ELECTION_MS_MIN } from '../disk-watch.js';
@@ -186,6 +187,9 @@ export class Transfers {
 
   *#forStop(): Task<void> {
     const { raft, hub, config } = this.#parts;
+    // The voters have left the old leader for this candidate. Without it they would wait for an election timeout.
+    const votesDueAt = this.#now + VOTE_TIMEOUTS * config.electionMs;
+    while (raft.role === Role.Candidate && this.#now < votesDueAt) yield* this.#sleep();
     if (!raft.isLeader) return;
     const successor = this.#choose(yield* this.#askFitness(), { kind: 'stop' });
     if (successor === undefined) return;
