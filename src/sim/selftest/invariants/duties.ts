@@ -9,6 +9,8 @@ export interface RequiredCall {
   readonly text: string;
   /** Round trips that it needs within the request timeout, if the member and the leader are both far away. */
   readonly roundTrips: number;
+  /** Time that it may take beyond the limit for all progress, ms. */
+  readonly extraMs?: number;
   ask(member: Member, done: Completion<unknown>): void;
 }
 
@@ -41,6 +43,8 @@ export const REQUIRED_CALLS: readonly RequiredCall[] = [
   {
     text: 'ended a compaction',
     roundTrips: 2,
+    // It may wait 10 s for the memory that keeps late watchers, and so may the compaction that runs before it.
+    extraMs: 20_000,
     ask(member, done) {
       const req = { revision: Math.max(1, member.revision - 10), physical: false };
       const deleted = { ...done, ok: () => member.inside.mvcc.onCompacted(() => done.ok(null)) };

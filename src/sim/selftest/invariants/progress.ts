@@ -89,7 +89,7 @@ export class Progress {
     const mayWait = (node: SimNode): boolean =>
       node.rejoins && cluster.nodes.some((other) => other !== node && other.rejoins);
     const members = conditions.reachable.filter((node) => !node.rotten && !node.leaving && !mayWait(node));
-    const owed = new Set<string>();
+    const owed = new Map<string, RequiredCall>();
     const behind = new Set(members);
     const round = { isOver: false };
     for (const node of members) {
@@ -110,11 +110,12 @@ export class Progress {
         if (now.key !== conditions.key || !now.hasQuorum || members.some((node) => node.leaving)) return 'unsteady';
         const ms = applied.length * LOOK_MS;
         if (ms > bounds.fixedMs && bounds.writtenMs > LOAD_MAX * ms) return 'overloaded';
-        if (ms <= bounds.totalMs) continue;
+        const extraMs = behind.size > 0 ? 0 : Math.min(...[...owed.values()].map((duty) => duty.extraMs ?? 0));
+        if (ms <= bounds.totalMs + extraMs) continue;
         const late = [...behind].map((node) => `${node.name} has not got level (at ${appliedAt(node)} of ${level})`);
         this.#oracle.report(
           'I17 progress',
-          `${ms} ms after the check began, with ${bounds.text}: ${summary([...owed, ...late])}`,
+          `${ms} ms after the check began, with ${bounds.text}: ${summary([...owed.keys(), ...late])}`,
         );
         return 'failed';
       }
@@ -124,7 +125,12 @@ export class Progress {
   }
 
   /** Asks a member again and again, until it succeeds or the round is over. */
-  #demand(node: SimNode, duty: RequiredCall, owed: Set<string>, round: { readonly isOver: boolean }): void {
+  #demand(
+    node: SimNode,
+    duty: RequiredCall,
+    owed: Map<string, RequiredCall>,
+    round: { readonly isOver: boolean },
+  ): void {
     const text = `${node.name} has not ${duty.text}`;
     const again = (): void => void this.#cluster.engine.schedule(LOOK_MS * 1000, ask);
     const ask = (): void => {
@@ -132,7 +138,7 @@ export class Progress {
       if (!node.ready) return again();
       node.enter((member) => duty.ask(member, { ok: () => void owed.delete(text), fail: again }));
     };
-    owed.add(text);
+    owed.set(text, duty);
     ask();
   }
 }
