@@ -51,8 +51,10 @@ export interface Election {
   readonly caughtUpIndex: number;
   /** A vote counts if its sync and its round trip each take at most this long. */
   readonly limitMs: number;
-  /** Whether a voter counts that only the successor reaches, although nothing is known of its disk. */
-  readonly countsUnreached?: boolean;
+  /** Whether a voter counts although nothing recent is known of its disk. */
+  readonly countsUnknown?: boolean;
+  /** The index at which the leader's log or store hangs. */
+  readonly stuckAt?: number;
 }
 
 export interface Conditions extends Election {
@@ -63,7 +65,6 @@ export interface Conditions extends Election {
 /** Why a leader gives way, with the figures by which the successor is judged. */
 export type Reason =
   | { readonly kind: 'stop' | 'departure' | 'quarantine' | 'trial' }
-  /** `stuckAt` is the index at which the leader's log or store hangs. */
   | ({ readonly kind: 'disk'; readonly stuckAt: number } & Election)
   | ({ readonly kind: 'links' } & Conditions);
 
@@ -141,14 +142,16 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
  * A leader that gave way without that would leave the cluster without a leader for seconds, or beside an etcd for good.
  */
 function canWin(successor: Voter, { leader, voters }: Facts, election: Election): boolean {
-  const { caughtUpIndex, limitMs, countsUnreached = false } = election;
+  const { caughtUpIndex, limitMs, countsUnknown = false, stuckAt = -1 } = election;
   // An etcd reports no time. It counts if it has caught up.
   const syncsInTime = ({ fitness, report, match }: Voter): boolean =>
     fitness === 'etcd' ? match >= caughtUpIndex : fitness !== 'silent' && report !== null && report.voteMs <= limitMs;
   const isNear = (voter: Voter): boolean =>
     voter === successor || (linkBetween(successor, voter)?.lowMs ?? Number.POSITIVE_INFINITY) <= limitMs;
-  const mayCount = ({ id, connectedSince }: Voter): boolean =>
-    countsUnreached && successor.report !== null && connectedSince < 0 && id !== leader;
+  // A voter that gets no entries from the leader syncs nothing, so the time that it reports never changes.
+  const isUnknown = ({ fitness, connectedSince, match }: Voter): boolean =>
+    connectedSince < 0 ? successor.report !== null : fitness === 'fit' && match <= stuckAt;
+  const mayCount = (voter: Voter): boolean => countsUnknown && voter.id !== leader && isUnknown(voter);
   const votes = voters.filter((voter) => (syncsInTime(voter) || mayCount(voter)) && isNear(voter));
   return votes.includes(successor) && votes.length >= majority(voters.length);
 }

@@ -175,7 +175,7 @@ export class Transfers {
     const { logHangs } = disk;
     // The time of the last sync says nothing of a log that hangs now, so this member's own vote does not count then.
     if (logHangs) responses.delete(raft.id);
-    const reason = { kind: 'disk', stuckAt, caughtUpIndex: lastIndex, limitMs, countsUnreached: !canGoOn } as const;
+    const reason = { kind: 'disk', stuckAt, caughtUpIndex: lastIndex, limitMs, countsUnknown: !canGoOn } as const;
     const successor = this.#choose(factsOf(this.#parts, responses), reason);
     if (successor === undefined) return;
     this.#log.warn(`the disk of the ${logHangs ? 'log' : 'store'} hangs; handing leadership over`, {

@@ -72,6 +72,22 @@ test('a leader whose disk hangs counts on the vote of an etcd that has caught up
   expect(successorBeside('silent')).toBeUndefined();
 });
 
+test('a leader that cannot go on is not kept by the old slow sync of a voter to which it sends no entries', () => {
+  const links = ['1', '2'].map((id) => ({ id, lowMs: 1, highMs: 1, queueMs: 0, baselineMs: 1 }));
+  const voter = (id: bigint, match: number, voteMs: number): Voter => {
+    return { id, fitness: 'fit', match, connectedSince: 0, report: { mayLead: true, sendsBulk: false, voteMs, links } };
+  };
+  const leader: Voter = { id: 0n, fitness: 'silent', match: 5, connectedSince: -1, report: null };
+  const successorBeside = (slow: Voter, countsUnknown: boolean) =>
+    chooseSuccessor(
+      { leader: 0n, voters: [leader, voter(1n, 9, 1), slow] },
+      { kind: 'disk', stuckAt: 5, countsUnknown, ...CONDITIONS },
+    )?.id;
+  expect(successorBeside(voter(2n, 0, 7000), true)).toBe(1n);
+  expect(successorBeside(voter(2n, 0, 7000), false)).toBeUndefined();
+  expect(successorBeside(voter(2n, 8, 7000), true)).toBeUndefined();
+});
+
 test('however often a fault wanders, some leader outlasts the longest TTL', () => {
   const property = fc.property(fc.nat(86_400_000), fc.nat(86_400_000), (ttlMs, everyMs) => {
     const cooldown = new HandOverCooldown();
