@@ -1,14 +1,16 @@
-/** Gives each pod a service account, and mounts a volume with its token. */
+/** Gives each pod a service account, mounts a volume with its token, and holds the pod to the account's Secrets. */
 
 import { randomInt } from 'node:crypto';
 import { trimEnd } from '../../../base/util/text/trim-end.js';
 import { forbidden } from '../../api/api-error.js';
-import type { Container } from '../../api/api-types.js';
+import type { Container, ServiceAccount } from '../../api/api-types.js';
 import { checkPathSegment } from '../../api/names.js';
 import type { KubeObject } from '../../api/object.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 import { containersOf, initContainersOf, isMirror, isPod } from './pod.js';
+import type { SecretUsers } from './pod-secrets.js';
+import { credentialOfMirror, unlistedSecret } from './pod-secrets.js';
 
 const DEFAULT_ACCOUNT = 'default';
 const MOUNT_PATH = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -46,6 +48,25 @@ export class ServiceAccountPlugin implements AdmissionPlugin {
     if ((pod.spec.imagePullSecrets ?? []).length === 0 && pull.length > 0) {
       pod.spec.imagePullSecrets = structuredClone(pull);
     }
+  }
+
+  async validate(request: AdmissionRequest): Promise<void> {
+    const { object: pod, operation, subresource } = request;
+    if (pod === null || !isPod({ ...request, subresource: '' })) return;
+    let why: string | undefined;
+    if (operation === 'CREATE' && subresource === '') {
+      why = isMirror(pod) ? credentialOfMirror(pod.spec) : await this.#objection(request, pod, pod.spec);
+    } else if (operation === 'UPDATE' && subresource === 'ephemeralcontainers') {
+      why = await this.#objection(request, pod, { ephemeralContainers: pod.spec.ephemeralContainers });
+    }
+    if (why !== undefined) throw forbidden(PODS, request.name, why);
+  }
+
+  /** Looks the account up again, since a webhook may have changed it after `admit`. */
+  async #objection(request: AdmissionRequest, pod: KubeObject, parts: SecretUsers): Promise<string | undefined> {
+    const { namespace, name } = request;
+    if (!pod.spec.serviceAccountName) return `no service account specified for pod ${namespace}/${name}`;
+    return unlistedSecret(parts, (await this.#find(request, pod, namespace)) as ServiceAccount);
   }
 
   /** Finds the pod's service account. In a new namespace `default` may not exist yet, so it is waited for. */

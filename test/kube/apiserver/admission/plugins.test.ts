@@ -247,6 +247,69 @@ describe('ServiceAccount admission', () => {
     const mirror = pod({}, { annotations: { 'kubernetes.io/config.mirror': 'x' } });
     expect(await admitted(mirror)).toEqual(pod().spec);
   });
+
+  const chain = () => new AdmissionChain([plugin()]);
+  const limit = (value: string) => {
+    const annotations = { 'kubernetes.io/enforce-mountable-secrets': value };
+    const metadata = { name: 'default', namespace: 'default', annotations };
+    account('default', { metadata, secrets: [{ name: 'listed' }], imagePullSecrets: [{ name: 'registry' }] });
+  };
+  const containersUsing = (name: string) => [
+    { name: 'c', env: [{ name: 'A', valueFrom: { secretKeyRef: { name, key: 'a' } } }] },
+    { name: 'c', envFrom: [{ secretRef: { name } }] },
+  ];
+  const specsUsing = (name: string, pull: string) => [
+    { volumes: [{ name: 'v', secret: { secretName: name } }] },
+    { imagePullSecrets: [{ name: pull }] },
+    ...containersUsing(name).flatMap((one) => [{ containers: [one] }, { initContainers: [one] }]),
+  ];
+
+  it('limits a pod to the Secrets that its account lists, if the account asks for that', async () => {
+    const validate = (spec: object) => chain().validate(create(pod({ serviceAccountName: 'default', ...spec })));
+    for (const value of ['true', 'True', '1']) {
+      limit(value);
+      for (const spec of specsUsing('listed', 'registry')) await validate(spec);
+      for (const spec of specsUsing('registry', 'listed')) expect((await refused(validate(spec))).code).toBe(403);
+    }
+    limit('false');
+    for (const spec of specsUsing('other', 'other')) await validate(spec);
+  });
+
+  it('limits the Secrets of ephemeral containers, but lets a pod that predates the list change', async () => {
+    limit('true');
+    const old = pod({ serviceAccountName: 'default', ...specsUsing('other', '')[0] });
+    const update = (subresource: string, ephemeralContainers: object[]) => {
+      const request = create(pod({ ...old.spec, ephemeralContainers }));
+      return chain().validate({ ...request, operation: 'UPDATE', oldObject: old, subresource });
+    };
+    await update('', []);
+    await update('ephemeralcontainers', containersUsing('listed'));
+    for (const one of containersUsing('other')) {
+      expect((await refused(update('ephemeralcontainers', [one]))).code).toBe(403);
+    }
+  });
+
+  it('rejects a pod whose account a webhook has removed or changed to a missing one', async () => {
+    account('default');
+    for (const spec of [{}, { serviceAccountName: 'x' }]) {
+      expect((await refused(chain().validate(create(pod(spec))))).code).toBe(403);
+    }
+  });
+
+  it('rejects a mirror pod that names an account, a token or a Secret', async () => {
+    const validate = (spec: Record<string, unknown>) =>
+      chain().validate(create(pod(spec, { annotations: { 'kubernetes.io/config.mirror': 'x' } })));
+    const projecting = (source: object) => ({ volumes: [{ name: 'v', projected: { sources: [source] } }] });
+    await validate(projecting({ configMap: { name: 'c' } }));
+    for (const spec of [
+      { serviceAccountName: 'default' },
+      projecting({ serviceAccountToken: { path: 't' } }),
+      projecting({ secret: { name: 's' } }),
+      ...specsUsing('s', 's'),
+    ]) {
+      expect((await refused(validate(spec))).code).toBe(403);
+    }
+  });
 });
 
 describe('RuntimeClass admission', () => {
