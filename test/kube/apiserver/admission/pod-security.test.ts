@@ -155,6 +155,9 @@ describe('PodSecurity', () => {
     [{ enforce: 'baseline', 'enforce-version': 'v1.30' }, 'baseline:v1.30'],
     [{ enforce: 'baseline', 'warn-version': 'v1.20' }, 'baseline:v1.20'],
     [{ enforce: 'baseline', warn: 'privileged' }, undefined],
+    [{ enforce: 'baseline', 'warn-version': '1.20' }, 'baseline:latest'],
+    [{ enforce: 'baseline', warn: 'typo' }, undefined],
+    [{ enforce: 'typo' }, undefined],
   ])('with the labels %j, warns about a template by the policy %s', async (labels, policy) => {
     cluster.seed(namespace(labels));
     const template = pod('p', { hostPID: true });
@@ -180,6 +183,15 @@ describe('PodSecurity', () => {
     await plugin().validate(request(pod('p', spec)));
     cluster.seed(namespace({ enforce: 'restricted', 'enforce-version': rejects }));
     expect((await refused(plugin().validate(request(pod('p', spec))))).message).toContain(`${rejects}": ${rule} (`);
+  });
+
+  it.each<Record<string, string>>([
+    { enforce: 'Restricted' },
+    { enforce: '' },
+    { enforce: 'restricted', 'enforce-version': 'v1.05' },
+  ])('enforces restricted:latest for the invalid labels %j', async (labels) => {
+    cluster.seed(namespace(labels));
+    expect((await refused(plugin().validate(request(pod('p'))))).message).toContain('"restricted:latest"');
   });
 
   it('lets a pod that predates the policy change, except for its images', async () => {

@@ -16,18 +16,21 @@ export interface Policy {
   readonly version: string;
 }
 
+const isLevel = (value = ''): boolean => LEVELS.includes(value as Level);
+const isVersion = (value: string): boolean => value === 'latest' || /^v1\.(0|[1-9]\d*)$/.test(value);
+
+/**
+ * Invalid labels get in through the namespace's subresources, or while the plug-in is off. As in Kubernetes, an invalid
+ * level then enforces `restricted` and warns of nothing, and an invalid version is `latest`.
+ */
 export function policyOf(namespace: KubeObject | null, mode: Mode): Policy {
   const labels = namespace?.metadata.labels ?? {};
-  const level = labels[PREFIX + mode] as Level | undefined;
-  if (mode === 'warn' && level === undefined) {
-    // Whoever applies a workload then hears at once why it will get no pods.
-    const enforced = policyOf(namespace, 'enforce');
-    return { level: enforced.level, version: labels[`${PREFIX}warn-version`] ?? enforced.version };
-  }
-  return {
-    level: level !== undefined && LEVELS.includes(level) ? level : 'privileged',
-    version: labels[`${PREFIX}${mode}-version`] ?? 'latest',
-  };
+  // Whoever applies a workload then hears at once why it will get no pods.
+  const follows = mode === 'warn' && labels[`${PREFIX}warn`] === undefined && isLevel(labels[`${PREFIX}enforce`]);
+  const unset: Policy = follows ? policyOf(namespace, 'enforce') : { level: 'privileged', version: 'latest' };
+  const { [PREFIX + mode]: level = unset.level, [`${PREFIX}${mode}-version`]: version = unset.version } = labels;
+  const ifInvalid = mode === 'enforce' ? 'restricted' : 'privileged';
+  return { level: isLevel(level) ? (level as Level) : ifInvalid, version: isVersion(version) ? version : 'latest' };
 }
 
 /** Returns the minor version of the policy's rules, which is infinite for `latest`. */
@@ -44,12 +47,8 @@ export function checkPolicyLabels(namespace: KubeObject, old: KubeObject | null)
     errors.push(invalid(`metadata.labels[${name}]`, value, must));
   };
   for (const mode of MODES) {
-    check(PREFIX + mode, (value) => LEVELS.includes(value as Level), `must be one of ${LEVELS.join(', ')}`);
-    check(
-      `${PREFIX}${mode}-version`,
-      (value) => value === 'latest' || /^v1\.(0|[1-9]\d*)$/.test(value),
-      'must be "latest" or "v1.x"',
-    );
+    check(PREFIX + mode, isLevel, `must be one of ${LEVELS.join(', ')}`);
+    check(`${PREFIX}${mode}-version`, isVersion, 'must be "latest" or "v1.x"');
   }
   return errors;
 }
