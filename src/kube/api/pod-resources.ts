@@ -1,5 +1,5 @@
 /** Requests and limits of a whole pod. Source: Kubernetes pod resources, sidecar containers, pod overhead. */
-import type { Container, PodSpec } from './api-types.js';
+import type { Container, ContainerStatus, Pod, PodSpec } from './api-types.js';
 import type { KubeObject } from './object.js';
 import type { Amounts } from './resource-amounts.js';
 import { add, amountsOf, greatest, NONE, only } from './resource-amounts.js';
@@ -50,8 +50,32 @@ export function podRequests({ spec = {} }: KubeObject, of?: (container: Containe
   return add(podTotal(spec, 'requests', of), amountsOf(spec.overhead));
 }
 
-export function podLimits({ spec = {} }: KubeObject): Amounts {
-  const limits = podTotal(spec, 'limits');
+/** @param of reads the limits of one container */
+export function podLimits({ spec = {} }: KubeObject, of?: (container: Container) => Amounts): Amounts {
+  const limits = podTotal(spec, 'limits', of);
   // Overhead counts only where there is a limit: it sets none itself.
   return only(add(limits, amountsOf(spec.overhead)), (name) => limits.has(name));
+}
+
+/**
+ * Returns what a pod may occupy during a resize: the greatest of what it asks for, what its node has allocated, and
+ * what its containers run with. A request that the node can never grant does not count.
+ */
+export function heldByPod(pod: Pod): { readonly requests: Amounts; readonly limits: Amounts } {
+  const { conditions = [], containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
+  const isInfeasible = conditions.find(({ type }) => type === 'PodResizePending')?.reason === 'Infeasible';
+  const statuses = [...containerStatuses, ...initContainerStatuses];
+  const reading =
+    (part: 'requests' | 'limits', reported: (status: ContainerStatus) => Record<string, string> | undefined) =>
+    ({ name, resources }: Container): Amounts => {
+      const status = statuses.find((one) => one.name === name);
+      return amountsOf((status && reported(status)) ?? (isInfeasible ? undefined : resources?.[part]));
+    };
+  const allocated = reading('requests', (status) => status.allocatedResources);
+  const running = reading('requests', (status) => status.resources?.requests ?? status.allocatedResources);
+  const limiting = reading('limits', (status) => status.resources?.limits);
+  const requests = greatest(podRequests(pod, running), podRequests(pod, allocated));
+  const limits = podLimits(pod, limiting);
+  if (isInfeasible) return { requests, limits };
+  return { requests: greatest(podRequests(pod), requests), limits: greatest(podLimits(pod), limits) };
 }

@@ -2,6 +2,7 @@
 
 import type { ResourceName } from '../../api/api-error.js';
 import type {
+  Pod,
   PodAffinityTerm,
   ResourceClaimSpec,
   ScopedResourceSelectorRequirement,
@@ -10,11 +11,11 @@ import type {
 import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { KubeObject } from '../../api/object.js';
 import { qualifiedResource } from '../../api/object.js';
-import { podLimits, podRequests } from '../../api/pod-resources.js';
+import { heldByPod } from '../../api/pod-resources.js';
 import type { Quantity } from '../../api/quantity.js';
 import { parseQuantity } from '../../api/quantity.js';
 import type { Amounts } from '../../api/resource-amounts.js';
-import { add, greatest, NONE, whole } from '../../api/resource-amounts.js';
+import { add, amountsOf, greatest, NONE, whole } from '../../api/resource-amounts.js';
 import { qosClassOf } from '../kinds/core/pod/qos-class.js';
 import { containersOf, initContainersOf } from './pod.js';
 
@@ -68,11 +69,12 @@ export function kindCountedBy(resource: string): ResourceName {
 
 function addPod(usage: Map<string, Quantity>, pod: KubeObject): void {
   usage.set('pods', ONE);
-  for (const [name, amount] of podRequests(pod)) {
+  const { requests, limits } = heldByPod(pod as Pod);
+  for (const [name, amount] of requests) {
     if (COMPUTE.includes(name) || name.startsWith('hugepages-')) usage.set(name, amount);
     usage.set(`requests.${name}`, amount);
   }
-  for (const [name, amount] of podLimits(pod)) usage.set(`limits.${name}`, amount);
+  for (const [name, amount] of limits) usage.set(`limits.${name}`, amount);
 }
 
 /** Nobody confirms the end of a pod on a lost node, so a pod also counts as ended a grace period after it was due to. */
@@ -93,13 +95,14 @@ function addService(usage: Map<string, Quantity>, { spec }: KubeObject): void {
   if (nodePorts > 0) usage.set('services.nodeports', whole(nodePorts));
 }
 
-function addClaim(usage: Map<string, Quantity>, { spec, metadata }: KubeObject): void {
+function addClaim(usage: Map<string, Quantity>, { spec, metadata, status }: KubeObject): void {
   const className: string | undefined =
     metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? spec?.storageClassName;
   const storage = spec?.resources?.requests?.storage;
   if (className) usage.set(`${className}${CLASS_SUFFIX}persistentvolumeclaims`, ONE);
   if (storage === undefined) return;
-  const amount = parseQuantity(String(storage));
+  // A request can be lowered again while the volume is growing to the size that was allocated.
+  const amount = greatest(amountsOf({ storage }), amountsOf(status?.allocatedResources)).get('storage')!;
   usage.set('requests.storage', amount);
   if (className) usage.set(`${className}${CLASS_SUFFIX}requests.storage`, amount);
 }

@@ -42,8 +42,8 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
   }
 
   async validate(request: AdmissionRequest): Promise<void> {
-    const { kind, operation, object, oldObject, namespace, subresource } = request;
-    if (object === null || !kind.namespaced || namespace === '' || !['', 'resize'].includes(subresource)) return;
+    const { kind, operation, object, oldObject, namespace } = request;
+    if (object === null || !kind.namespaced || namespace === '' || !isCharged(request)) return;
     if ((operation !== 'CREATE' && operation !== 'UPDATE') || kind.plural === 'events') return;
     const quotas = await this.#options.cached.list(QUOTAS.group, QUOTAS.plural, namespace);
     if (quotas.length === 0) return;
@@ -170,6 +170,12 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
       return false;
     }
   }
+}
+
+/** Of the subresources, only a pod's resize and a claim's status can ask for more. */
+function isCharged({ kind, subresource }: AdmissionRequest): boolean {
+  if (subresource === 'status') return kind.group === '' && kind.plural === 'persistentvolumeclaims';
+  return subresource === '' || subresource === 'resize';
 }
 
 function keyOf({ metadata }: KubeObject): string {

@@ -103,6 +103,32 @@ describe('quota usage', () => {
     expect(listOf(usageOf(kindOf(object()), object(), 0))).toEqual(usage);
   });
 
+  const cpu = (amount: string) => ({ requests: { cpu: amount }, limits: { cpu: amount } });
+  const INFEASIBLE = [{ type: 'PodResizePending', status: 'True', reason: 'Infeasible' }];
+  it.each<[string, string, object, object[], string[]]>([
+    ['a shrink that is only requested', '1', { resources: cpu('2') }, [], ['2', '2']],
+    ['a shrink that is done', '1', { resources: cpu('1'), allocatedResources: { cpu: '1' } }, [], ['1', '1']],
+    ['a growth that is only requested', '3', { resources: cpu('2') }, [], ['3', '3']],
+    ['a growth that was taken back', '1', { resources: cpu('1'), allocatedResources: { cpu: '2' } }, [], ['2', '1']],
+    ['a growth that can never fit', '3', { resources: cpu('2') }, INFEASIBLE, ['2', '2']],
+  ])('of a pod counts what it asks for or still holds, after %s', (_, wanted, status, conditions, expected) => {
+    const resized = pod('p', { containers: [{ name: 'c', resources: cpu(wanted) }] });
+    resized.status = { phase: 'Running', conditions, containerStatuses: [{ name: 'c', ...status }] };
+    const usage = listOf(usageOf(kindOf(resized), resized, 0));
+    expect([usage['requests.cpu'], usage['limits.cpu']]).toEqual(expected);
+  });
+
+  it('of a claim is the larger of its request and what was allocated for it, and is charged with the status', async () => {
+    const allocated = (storage: string) => ({ ...claim(), status: { allocatedResources: { storage } } });
+    expect(listOf(usageOf(kindOf(claim()), allocated('1Gi'), 0))['requests.storage']).toBe('3Gi');
+    quota('q', { 'requests.storage': '5Gi' }, { used: { 'requests.storage': '3Gi' } });
+    const allocate = (storage: string) =>
+      plugin.validate(create(allocated(storage), { operation: 'UPDATE', subresource: 'status', oldObject: claim() }));
+    expect((await refused(allocate('6Gi'))).code).toBe(403);
+    await allocate('5Gi');
+    expect(usedOf('q')).toEqual({ 'requests.storage': '5Gi' });
+  });
+
   it.each([
     ['count/deployments.apps', 'apps/deployments'],
     ['count/pods', '/pods'],
