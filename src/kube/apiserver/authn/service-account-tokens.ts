@@ -78,7 +78,7 @@ export class ServiceAccountTokens {
     for (const [key, object] of [['pod', pod] as const, ['node', node] as const]) {
       if (object === undefined) continue;
       extra[`${EXTRA}${key}-name`] = [object.name];
-      extra[`${EXTRA}${key}-uid`] = [object.uid];
+      if (object.uid) extra[`${EXTRA}${key}-uid`] = [object.uid];
     }
     return { username, uid: serviceaccount.uid, groups: serviceAccountGroups(namespace), extra };
   }

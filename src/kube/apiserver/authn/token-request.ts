@@ -41,6 +41,11 @@ export function tokenRequestHandler({
     const account = await objects.get('', 'serviceaccounts', request.namespace, request.name);
     if (account === null) throw notFound({ group: '', plural: 'serviceaccounts' }, request.name);
     mustFit(object, request);
+    const { uid = '' } = account.metadata;
+    if (object.metadata?.uid && object.metadata.uid !== uid) {
+      const why = `the UID in the token request (${object.metadata.uid}) does not match the UID of the service account (${uid})`;
+      throw conflict({ group: GROUP, plural: 'TokenRequest' }, request.name, why);
+    }
     const spec: Partial<TokenRequest['spec']> = object.spec ?? {};
     const { expirationSeconds: seconds = DEFAULT_SECONDS, boundObjectRef } = spec;
     const errors = lifetimeErrors(seconds);
@@ -51,7 +56,7 @@ export function tokenRequestHandler({
     const { token, expires } = await issuer.issue({
       namespace: request.namespace,
       name: request.name,
-      uid: account.metadata.uid ?? '',
+      uid,
       audiences: meant,
       lifetime: seconds,
       bound,
@@ -64,6 +69,7 @@ export function tokenRequestHandler({
         ...object.metadata,
         name: request.name,
         namespace: request.namespace,
+        uid,
         creationTimestamp: timeText(now()),
       },
       spec: { ...spec, audiences: [...meant], expirationSeconds: seconds },
@@ -115,6 +121,7 @@ async function boundTo(
       `cannot bind token for serviceaccount ${JSON.stringify(account)} to pod running with different serviceaccount name.`,
     );
   }
-  const node = nodeName === '' ? null : await objects.get('', 'nodes', '', nodeName);
-  return { bound, node: node === null ? undefined : { name: nodeName, uid: node.metadata.uid ?? '' } };
+  if (nodeName === '') return { bound };
+  const node = await objects.get('', 'nodes', '', nodeName);
+  return { bound, node: { name: nodeName, uid: node?.metadata.uid ?? '' } };
 }

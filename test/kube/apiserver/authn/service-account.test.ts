@@ -120,6 +120,26 @@ describe('TokenRequest', () => {
     expect(await refused(request(spec))).toMatchObject({ code, message });
   });
 
+  it('issues no token for an account that has another uid than the request names', async () => {
+    const handler = authentication.handlers.get('/serviceaccounts/token')!;
+    const requestFor = (uid: string) =>
+      handler({ apiVersion: '', kind: '', metadata: { uid } }, { user: ALICE, namespace: 'shop', name: 'till' });
+    expect(await refused(requestFor('earlier'))).toMatchObject({ code: 409, reason: 'Conflict' });
+    for (const uid of ['', 'uid-serviceaccounts-till']) {
+      expect((await requestFor(uid)).metadata.uid).toBe('uid-serviceaccounts-till');
+    }
+  });
+
+  it("names the node in a pod's token even if the Node is missing", async () => {
+    const spec = { serviceAccountName: 'till', nodeName: 'gone' };
+    cluster.seed({ apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'shop', name: 'lost' }, spec });
+    const token = await tokenOf({ boundObjectRef: { ...pod, name: 'lost' } });
+    expect(decodeJwt(token)).toMatchObject({ 'kubernetes.io': { node: { name: 'gone' } } });
+    const user = JSON.stringify(await login(token));
+    expect(user).toContain('node-name":["gone"]');
+    expect(user).not.toContain('node-uid');
+  });
+
   it('requires the ServiceAccount to exist', async () => {
     expect(await refused(request({}, 'none'))).toMatchObject({
       code: 404,
