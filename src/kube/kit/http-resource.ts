@@ -21,7 +21,6 @@ import {
   checkListOptions,
   checkName,
   checkNamespace,
-  checkPatchOptions,
   checkPathPart,
   checkPostOptions,
   checkUpdateOptions,
@@ -106,7 +105,7 @@ export class HttpResource implements ResourceClient {
     options: UpdateQuery & { force?: boolean } = {},
   ): Promise<KubeObject> {
     const call = `patch of ${this.gvr.plural}`;
-    checkPatchOptions(call, options);
+    checkUpdateOptions(call, options);
     const { subresource, preconditions, ...query } = options;
     const path = this.#objectPath(call, namespace, name, subresource) + queryText({ ...query, ...writeQuery(query) });
     return this.#call('PATCH', path, withPreconditions(call, body, preconditions), PATCH_TYPES[kind]);

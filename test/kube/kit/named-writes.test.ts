@@ -3,7 +3,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { fromKubeconfig, HttpApiClient, NAMESPACES, NODES, orNull, SECRETS } from '../../../src/kube/kit/index.js';
-import { collectWarnings } from '../../client/warnings.js';
 import { Plane } from '../support/plane.js';
 
 /** `undefined`, `null` and `status` are what a careless path would name. */
@@ -160,17 +159,43 @@ test.each(['uid', 'resourceVersion'])('update and patch obey a precondition on t
   }
 });
 
-test('an option that narrows other calls causes one warning where it has no effect', async () => {
-  const warnings = collectWarnings();
-  const dryRun = true;
-  for (const _ of [1, 2]) {
-    await secrets.delete('default', 'a', { dryRun, labelSelector: 'app=other' });
-    await secrets.delete('default', 'a', { dryRun, subresource: 'status' });
-    await secrets.patch('default', 'a', 'merge', LABEL, { dryRun, labelSelector: 'app=other' });
-    await secrets.list('default', { selector: 'app=a' });
-  }
-  expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/of secrets: .*(labelSelector|subresource)/)));
-});
+const WRITES: Record<string, (options: object) => Promise<unknown>> = {
+  delete: (options) => secrets.delete('default', 'a', options),
+  update: (options) => secrets.update('default', { metadata: { name: 'a' } }, '', options),
+  patch: (options) => secrets.patch('default', 'a', 'merge', LABEL, options),
+  post: (options) => secrets.post('default', 'a', 'eviction', {}, options),
+};
+
+test.each(Object.entries(WRITES))('%s rejects every condition that it would not obey', (_, write) =>
+  expectRefused(
+    [
+      { precondition: { uid: 'other' } },
+      { preconditions: { UID: 'other' } },
+      { preconditions: { generation: 7 } },
+      { preconditions: 'other' },
+      { uid: 'other' },
+      { resourceVersion: '1' },
+      { resourceversion: '1' },
+      { labelSelector: 'app=other' },
+      { fieldSelector: 'type=other' },
+      { selector: 'app=other' },
+      { lableSelector: 'app=other' },
+      { dryrun: 'All' },
+      { subResource: 'status' },
+    ].map((options) => Object.assign(() => write(options), { toString: () => JSON.stringify(options) })),
+  ),
+);
+
+test('the other calls reject an option that would narrow them, if it is misspelt or has no effect', () =>
+  expectRefused([
+    () => secrets.create('default', { metadata: { name: 'new' } }, { dry_run: true }),
+    () => secrets.post('default', 'a', 'eviction', {}, { preconditions: { uid: 'other' } }),
+    () => secrets.delete('default', 'a', { subresource: 'status' }),
+    () => secrets.deleteCollection('default', { labelSelector: 'app', subresource: 'status' }),
+    () => secrets.list('default', { selector: 'app=a' }),
+    () => secrets.list('default', 'app=a'),
+    () => secrets.watch('default', { labelselector: 'app=a' }, () => {}, AbortSignal.abort()),
+  ]));
 
 test.each([undefined, null, '', '..'])('a read of the name %j finds nothing', async (name) => {
   expect(await orNull(secrets.get('default', name))).toBeNull();
