@@ -30,18 +30,25 @@ export interface ClaimOptions<C extends KubeObject = KubeObject> {
 /**
  * Returns the owner's children: those that it controls and selects, and matching orphans, which it adopts. Children
  * that it controls but no longer selects are released (Kubernetes' ControllerRefManager).
+ * @throws the error of the first child that could not be adopted or released, after all others were tried
  */
 export async function claim<C extends KubeObject>(options: ClaimOptions<C>): Promise<C[]> {
   const { owner, children, matches, childClient } = options;
   const { uid } = owner.metadata;
   let mayAdopt: Promise<boolean> | null = null;
   const claimed: C[] = [];
+  const errors: unknown[] = [];
+  const failed = (err: unknown): null => {
+    errors.push(err);
+    return null;
+  };
   for (const child of children) {
     const controller = controllerOf(child);
     if (controller !== undefined) {
       if (controller.uid !== uid) continue;
       if (matches(child)) claimed.push(child);
-      else if (owner.metadata.deletionTimestamp === undefined) await release(childClient, child, uid ?? '');
+      else if (owner.metadata.deletionTimestamp === undefined)
+        await release(childClient, child, uid ?? '').catch(failed);
       continue;
     }
     if (!matches(child) || child.metadata.deletionTimestamp !== undefined) continue;
@@ -54,9 +61,10 @@ export async function claim<C extends KubeObject>(options: ClaimOptions<C>): Pro
       },
     );
     if (!(await mayAdopt)) continue;
-    const adopted = await adopt(childClient, child, controllerRef(owner));
+    const adopted = await adopt(childClient, child, controllerRef(owner)).catch(failed);
     if (adopted !== null) claimed.push(adopted);
   }
+  if (errors.length > 0) throw errors[0];
   return claimed;
 }
 

@@ -95,7 +95,7 @@ export async function bindClaims(
   }
   for (const { metadata } of provisioned) {
     if (metadata.annotations?.[SELECTED_NODE] === node.metadata.name) continue;
-    const body = { metadata: { annotations: { [SELECTED_NODE]: node.metadata.name ?? '' } } };
+    const body = { metadata: { uid: metadata.uid, annotations: { [SELECTED_NODE]: node.metadata.name ?? '' } } };
     await client.resource(PERSISTENT_VOLUME_CLAIMS).patch(namespace, metadata.name ?? '', 'merge', body);
   }
   const told = new Set<string>();

@@ -20,6 +20,7 @@ const CANDIDATES_MAX = 100;
 /**
  * @param nodes nodes where preemption may help
  * @param budgets PodDisruptionBudgets
+ * @param isSpared whether a pod must stay, whatever its priority
  * @returns null if preemption helps nowhere
  */
 export function choosePreemption(
@@ -27,10 +28,12 @@ export function choosePreemption(
   nodes: readonly NodeInfo[],
   cache: SchedulerCache,
   budgets: readonly PodDisruptionBudget[],
+  isSpared: (other: PodInfo) => boolean = () => false,
 ): Preemption | null {
+  const mayGo = (other: PodInfo): boolean => other.priority < pod.priority && !isSpared(other);
   const candidates: Preemption[] = [];
   for (const node of nodes) {
-    const candidate = preemptionOn(pod, node, cache, budgets);
+    const candidate = preemptionOn(pod, node, cache, budgets, mayGo);
     if (candidate !== null) candidates.push(candidate);
     if (candidates.length >= CANDIDATES_MAX) break;
   }
@@ -46,9 +49,10 @@ function preemptionOn(
   node: NodeInfo,
   cache: SchedulerCache,
   budgets: readonly PodDisruptionBudget[],
+  mayGo: (other: PodInfo) => boolean,
 ): Preemption | null {
-  const lower = [...node.pods].filter((one) => one.priority < pod.priority).sort(byImportance);
-  const others = [...node.pods].filter((one) => one.priority >= pod.priority);
+  const lower = [...node.pods].filter(mayGo).sort(byImportance);
+  const others = [...node.pods].filter((one) => !mayGo(one));
   const changed = node.copy([...others, ...cache.nominatedOn(node.name, pod)]);
   const fits = (): boolean => checkChanged(pod, cache, changed) === null;
   if (lower.length === 0 || !fits()) return null;

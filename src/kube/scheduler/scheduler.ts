@@ -32,6 +32,9 @@ const BINDINGS_MAX = 32;
 /** Pods scheduled in a row before other work of this process gets a turn. */
 const PODS_PER_TURN = 16;
 
+/** Time for which a pod that could not be preempted is not chosen again. */
+const SPARED_MS = 60_000;
+
 const WATCHED = [
   NODES,
   PODS,
@@ -52,6 +55,8 @@ export class Scheduler {
   readonly #events: EventRecorder;
   readonly #cache: SchedulerCache;
   readonly #queue: SchedulingQueue;
+  /** Until when each such pod is spared, by uid. */
+  readonly #spared = new Map<string, number>();
   #handlers: readonly (() => void)[] = [];
   #running: Promise<void> | null = null;
   #stopped = false;
@@ -183,7 +188,8 @@ export class Scheduler {
       return { message, node: nominated.name };
     }
     const budgets = this.#context.informers.of(DISRUPTION_BUDGETS).list();
-    const chosen = choosePreemption(pod, resolvable, this.#cache, budgets);
+    for (const [uid, until] of this.#spared) if (until <= this.#context.clock.elapsed()) this.#spared.delete(uid);
+    const chosen = choosePreemption(pod, resolvable, this.#cache, budgets, ({ uid }) => this.#spared.has(uid));
     if (chosen === null) {
       const reasons = new Map([
         ['Preemption is not helpful for scheduling', nodes - resolvable.length],
@@ -212,7 +218,11 @@ export class Scheduler {
       await client.resource(PODS).delete(namespace, name, { preconditions: { uid } });
       this.#events.event(victim.pod, 'Normal', 'Preempted', `Preempted by pod ${pod.uid} on node ${node}`);
     } catch (err) {
-      if (!isNotFound(err)) log.warn('preempting a pod failed', { pod: victim.key, error: (err as Error).message });
+      if (isNotFound(err)) return;
+      log.warn('preempting a pod failed', { pod: victim.key, error: (err as Error).message });
+      // The preemptor looks for other victims, or gives up its nomination, which keeps other pods off the node.
+      this.#spared.set(uid, this.#context.clock.elapsed() + SPARED_MS);
+      this.#queue.onClusterEvent('pod-deleted');
     }
   }
 

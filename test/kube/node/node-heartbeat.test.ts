@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
-import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
+import { LEASES, NODES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { NodeHeartbeat } from '../../../src/kube/node/kubelet/node-heartbeat.js';
 import { untilPasses } from '../../support/time/until.js';
 import { HandWorld } from '../support/hand-world.js';
@@ -57,4 +57,17 @@ test('a clock that is set forward does not take the node from its holder', async
   await clock.pass(12_000);
   expect(isHeld).toBe(true);
   await heartbeat.stop();
+});
+
+test('a simulated node leaves a Node alone that has replaced its own and is not to be simulated', async () => {
+  const { context, clock, put, writes } = new HandWorld();
+  put(NODES, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n', uid: 'real' }, spec: {}, status: {} });
+  const resource = (gvr: Gvr) => ({ ...context.client.resource(gvr), patch: async () => writes.push('patch') });
+  const client = { resource } as unknown as ApiClient;
+  const hears = { onRange: () => {}, onHeld: () => {}, onLost: () => {} };
+  const heartbeat = new NodeHeartbeat({ ...context, client, facts: { ...FACTS, isLabelled: true }, ...hears });
+  heartbeat.start();
+  await clock.pass(1000);
+  await heartbeat.stop();
+  expect(writes).toEqual([]);
 });

@@ -67,12 +67,13 @@ export class HandWorld {
     }
   }
 
-  /** Removes an object, and tells the informers. */
-  async remove(gvr: Gvr, key: string): Promise<void> {
+  /** Removes an object, and tells the informers. @param successor is stored before they hear of the removal */
+  async remove(gvr: Gvr, key: string, successor?: KubeObject): Promise<void> {
     const { heard, handlers } = this.#heard(gvr);
     const last = heard.get(key)!;
     heard.delete(key);
     this.#objects(gvr).delete(key);
+    if (successor) this.put(gvr, successor);
     for (const handler of handlers) handler.delete?.(last, false);
     await this.apply(gvr);
   }

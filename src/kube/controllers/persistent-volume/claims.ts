@@ -5,6 +5,7 @@ import { OWN_PROVISIONER } from '../../api/own-nodes.js';
 import { compareQuantities, parseQuantity } from '../../api/quantity.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import {
+  ApiStatusError,
   isAlreadyExists,
   NODES,
   orNull,
@@ -108,7 +109,7 @@ export class ClaimBinder {
       .filter((volume) => this.#links.holderOf(volume) === undefined);
     const isLater = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
     // The scheduler chooses for a claim that waits for its first consumer, and reserves the volume.
-    const match = bestMatch(claim, isLater ? volumes.filter((volume) => isFor(volume, claim)) : volumes);
+    const match = await this.#reserveBest(claim, isLater ? volumes.filter((volume) => isFor(volume, claim)) : volumes);
     if (match !== undefined) return this.#bind(claim, match);
     if (lacksStorageClass(claim) && (await this.#assignDefaultClass(claim))) return;
     if (isLater && claim.metadata.annotations?.[SELECTED_NODE] === undefined) {
@@ -121,6 +122,22 @@ export class ClaimBinder {
       this.#recordEvent(claim, 'ProvisioningFailed', `storageclass.storage.k8s.io "${className}" not found`);
     } else return this.#provision(claim, storageClass);
     return this.#pend(claim);
+  }
+
+  /** Reserves the best match for the claim. If the server rejects that, and the volume is just any, the next best does. */
+  async #reserveBest(claim: PersistentVolumeClaim, volumes: PersistentVolume[]): Promise<PersistentVolume | undefined> {
+    const best = bestMatch(claim, volumes);
+    if (best === undefined || isFor(best, claim)) return best;
+    try {
+      return await this.#context.client.resource(PERSISTENT_VOLUMES).update('', boundTo(best, claim));
+    } catch (err) {
+      // After any other error the volume may be reserved for the claim, by this write or by an earlier one.
+      const isRejected = err instanceof ApiStatusError && [400, 403, 422].includes(err.code);
+      const others = volumes.filter((volume) => volume !== best);
+      const next = isRejected ? await this.#reserveBest(claim, others) : undefined;
+      if (next === undefined) throw err;
+      return next;
+    }
   }
 
   /** Sets the default class if there was none when the claim was created. The update triggers another sync. */
@@ -137,14 +154,15 @@ export class ClaimBinder {
     const { client, informers } = this.#context;
     const { provisioner } = storageClass;
     if (provisioner === NO_PROVISIONER) return this.#pend(claim);
-    const { namespace = '', name = '' } = claim.metadata;
+    const { namespace = '', name = '', uid = '' } = claim.metadata;
     if (claim.metadata.annotations?.[PROVISIONER] !== provisioner) {
       // The update triggers another sync.
       const annotations = {
         [PROVISIONER]: provisioner,
         'volume.beta.kubernetes.io/storage-provisioner': provisioner,
       };
-      await client.resource(PERSISTENT_VOLUME_CLAIMS).patch(namespace, name, 'merge', { metadata: { annotations } });
+      const body = { metadata: { uid, annotations } };
+      await client.resource(PERSISTENT_VOLUME_CLAIMS).patch(namespace, name, 'merge', body);
       return;
     }
     const place = placeFor(claim, provisioner, informers.of(NODES).list());
@@ -222,9 +240,9 @@ export class ClaimBinder {
     if (!isOwnVolume(volume) || compareQuantities(requestOf(claim), capacityOf(volume)) <= 0) return volume;
     const storageClass = this.#context.informers.of(STORAGE_CLASSES).get('', classOf(claim));
     if (storageClass?.allowVolumeExpansion !== true) return volume;
-    const capacity = { storage: sizeOf(claim) };
-    const { name = '' } = volume.metadata;
-    return this.#context.client.resource(PERSISTENT_VOLUMES).patch('', name, 'merge', { spec: { capacity } });
+    const { name = '', uid = '' } = volume.metadata;
+    const body = { metadata: { uid }, spec: { capacity: { storage: sizeOf(claim) } } };
+    return this.#context.client.resource(PERSISTENT_VOLUMES).patch('', name, 'merge', body);
   }
 
   async #lose(claim: PersistentVolumeClaim, message: string, reason = 'ClaimLost'): Promise<void> {

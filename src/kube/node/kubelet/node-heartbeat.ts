@@ -3,9 +3,9 @@
  * few minutes.
  */
 
-import type { Lease, Node } from '../../api/api-types.js';
+import type { Lease, Node, NodeStatus } from '../../api/api-types.js';
 import { hasCondition } from '../../api/conditions.js';
-import type { JsonObject } from '../../api/object.js';
+import { SIMULATE_LABEL } from '../../api/own-nodes.js';
 import { NODE_SERVER } from '../../apiserver/http/index.js';
 import type { ApiClient, KubeClock, Logger } from '../../kit/index.js';
 import { isAlreadyExists, LEASES, microTime, NODES, orNull } from '../../kit/index.js';
@@ -98,17 +98,20 @@ export class NodeHeartbeat {
   }
 
   #beat(): void {
-    const { clock, log, leaseMs = BEAT_MS, facts } = this.#options;
+    const { clock, leaseMs = BEAT_MS } = this.#options;
     this.#turn = this.#turn
       .then(() => this.#once())
-      .catch((err: Error) => {
-        if (!this.#stopped) log.warn('a heartbeat of the node failed', { node: facts.name, error: err.message });
-      })
+      .catch((err: Error) => this.#warn(err))
       .then(() => {
         if (this.#stopped) return;
         clock.clearTimeout(this.#timer);
         this.#timer = clock.setTimeout(() => this.#beat(), this.#stale ? SOON_MS : leaseMs);
       });
+  }
+
+  #warn(err: Error): void {
+    const { log, facts } = this.#options;
+    if (!this.#stopped) log.warn('a heartbeat of the node failed', { node: facts.name, error: err.message });
   }
 
   async #once(): Promise<void> {
@@ -124,7 +127,11 @@ export class NodeHeartbeat {
       this.#stale = false;
       // If this fails, the next heartbeat retries.
       this.#statusAt = 0;
-      if (!(await this.#sendStatus())) return;
+      const node = await this.#register();
+      if (node === null) return;
+      this.#uid = node.metadata.uid ?? '';
+      // The node is alive even if its status is rejected. Without its Lease, its pods would be evicted.
+      await this.#sendStatus(node).catch((err: Error) => this.#warn(err));
     }
     if (await this.#renew({ create: true })) this.#onLease();
   }
@@ -168,27 +175,37 @@ export class NodeHeartbeat {
       .catch(() => {});
   }
 
-  /** @returns false if the Node is gone for good */
-  async #sendStatus(): Promise<boolean> {
-    const { client, clock, facts, onRange } = this.#options;
+  #statusOf(known: Node | null): NodeStatus {
+    const { clock, facts } = this.#options;
+    return nodeStatus(facts, known, facts.isLabelled || (known?.spec.podCIDR ?? this.#range) !== '', clock.now());
+  }
+
+  /** Reads the Node, or creates it. @returns null if a labelled Node is gone, or is no longer to be simulated */
+  async #register(): Promise<Node | null> {
+    const { client, facts } = this.#options;
     const nodes = client.resource(NODES);
-    const status = (known: Node | null) =>
-      nodeStatus(facts, known, facts.isLabelled || (known?.spec.podCIDR ?? this.#range) !== '', clock.now());
-    let node = await orNull(nodes.get('', facts.name));
-    if (node === null && facts.isLabelled) return false;
-    node ??= await nodes.create('', newNode(facts, status(null))).catch((err) => {
+    const node = await orNull(nodes.get('', facts.name));
+    if (facts.isLabelled) return node?.metadata.labels?.[SIMULATE_LABEL] === 'true' ? node : null;
+    if (node !== null) return node;
+    return nodes.create('', newNode(facts, this.#statusOf(null))).catch((err) => {
       if (!isAlreadyExists(err)) throw err;
       return nodes.get('', facts.name);
     });
+  }
+
+  async #sendStatus(known: Node): Promise<void> {
+    const { client, clock, facts, onRange } = this.#options;
+    const nodes = client.resource(NODES);
+    const { uid } = known.metadata;
+    let node = known;
     const { labels, annotations } = nodeLabelsAndAnnotations(facts, node);
     const lacks = (has: Readonly<Record<string, string>> = {}, all: Readonly<Record<string, string>>): boolean =>
       Object.entries(all).some(([key, value]) => has[key] !== value);
     if (lacks(node.metadata.labels, labels) || lacks(node.metadata.annotations, annotations)) {
-      node = await nodes.patch('', facts.name, 'merge', { metadata: { labels, annotations } });
+      node = await nodes.patch('', facts.name, 'merge', { metadata: { uid, labels, annotations } });
     }
-    const body = { status: status(node) as unknown as JsonObject };
+    const body = { metadata: { uid }, status: this.#statusOf(node) };
     node = await nodes.patch('', facts.name, 'strategic', body, { subresource: 'status' });
-    this.#uid = node.metadata.uid ?? '';
     this.#statusAt = clock.now();
     const range = node.spec.podCIDR ?? '';
     if (range !== '' && this.#range === '') {
@@ -197,7 +214,6 @@ export class NodeHeartbeat {
       this.#stale = true;
       onRange(range);
     }
-    return true;
   }
 
   /** @returns whether this process holds the Lease; null if there is none and `create` is false */

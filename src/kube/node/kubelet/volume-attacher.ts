@@ -16,8 +16,8 @@ const BY_CLAIM = 'attached-claim';
 
 export class VolumeAttacher {
   readonly #context: ControllerContext;
-  /** The pods of a node take turns, since their writes to one volume would conflict. */
-  #turn: Promise<unknown> = Promise.resolve();
+  /** The pods of one claim take turns, since their writes to its volume would conflict. By `namespace/name`. */
+  readonly #turns = new Map<string, Promise<void>>();
 
   constructor(context: ControllerContext) {
     this.#context = context;
@@ -31,9 +31,11 @@ export class VolumeAttacher {
     if (hasItsVolumes(pod)) return;
     // All pods take their volumes in the same order, so that two never wait for each other.
     for (const claim of claimsOf(pod).sort()) {
-      const taken = this.#turn.then(() => this.#take(pod, claim));
-      this.#turn = taken.catch(() => {});
-      await taken;
+      const key = `${pod.metadata.namespace}/${claim}`;
+      const take = () => this.#take(pod, claim);
+      const taken = Promise.resolve(this.#turns.get(key)).then(take, take);
+      this.#turns.set(key, taken);
+      await taken.finally(() => this.#turns.get(key) === taken && this.#turns.delete(key));
     }
   }
 

@@ -29,10 +29,10 @@ export function startReports(
     for (const { reason, message } of problems) {
       if (!before?.has(message)) events.event(ingress, 'Warning', reason, message);
     }
-    const status = { loadBalancer: { ingress: [own] } };
+    const body = { metadata: { uid: ingress.metadata.uid }, status: { loadBalancer: { ingress: [own] } } };
     if (isDeepStrictEqual(ingress.status.loadBalancer?.ingress, [own])) return;
     try {
-      await client.resource(INGRESSES).patch(namespace, name, 'merge', { status }, { subresource: 'status' });
+      await client.resource(INGRESSES).patch(namespace, name, 'merge', body, { subresource: 'status' });
     } catch (err) {
       if (!isNotFound(err)) throw err;
     }
