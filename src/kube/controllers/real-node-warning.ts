@@ -1,20 +1,15 @@
 /** Warns once that Keel's own controllers are not meant for machines with a kubelet. */
 
-import type { Node } from '../api/api-types.js';
-import { isOwnNode, SIMULATE_LABEL } from '../api/own-nodes.js';
+import { isForeignNode } from '../api/own-nodes.js';
 import type { StartController } from '../kit/index.js';
 import { keyOf, NODES, on, runController } from '../kit/index.js';
-
-function isReal(node: Node): boolean {
-  return !isOwnNode(node) && node.metadata.labels?.[SIMULATE_LABEL] !== 'true';
-}
 
 export const startRealNodeWarning: StartController = (context) => {
   const nodes = context.informers.of(NODES);
   let hasWarned = false;
   return runController(context, {
     name: 'real-node-warning',
-    sources: [on(nodes, (node) => (hasWarned || !isReal(node) ? [] : [keyOf(node)]))],
+    sources: [on(nodes, (node) => (hasWarned || !isForeignNode(node) ? [] : [keyOf(node)]))],
     async sync(node) {
       if (hasWarned) return;
       hasWarned = true;

@@ -1,6 +1,7 @@
 /** Keeps the scheduler's cache and queue up to date with the API (kube-scheduler, eventhandlers.go). */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod } from '../api/api-types.js';
+import { runsPrograms } from '../api/own-nodes.js';
 import type { Informers } from '../kit/index.js';
 import {
   NAMESPACES,
@@ -96,5 +97,5 @@ function mayFitOthers(old: Node, node: Node): boolean {
     status.allocatable,
     status.images,
   ];
-  return !isDeepStrictEqual(relevant(old), relevant(node));
+  return !isDeepStrictEqual(relevant(old), relevant(node)) || runsPrograms(old) !== runsPrograms(node);
 }

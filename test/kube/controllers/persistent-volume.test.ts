@@ -57,7 +57,7 @@ describe('Keel provisions a volume', () => {
     ['never in a cluster of real nodes', OWN, [real], undefined, undefined],
     ['never for a selected real node', OWN, [sim, real], 'real', undefined],
     ['for the selected node alone', OWN, machine, 'b', 'b'],
-    ['for all process nodes of one server', OWN, machine, undefined, 'node.keel/runtime'],
+    ['for all process nodes of one server', OWN, machine, undefined, 'a,b'],
     ['for one machine of several', OWN, [...machine, nodeOf('c', 'process', 'https://two')], undefined, 'a,b'],
     ['in place of another provisioner if all nodes are its own', OTHER, [sim], undefined, 'node.keel/runtime'],
     ['in place of another provisioner for a selected node of its own', OTHER, [sim, real], 'sim', 'sim'],
@@ -67,7 +67,7 @@ describe('Keel provisions a volume', () => {
   ])('%s', (_, provisioner, nodes, selected, expected) => {
     const asked = claim('c', '1Gi');
     if (selected) asked.metadata.annotations = { 'volume.kubernetes.io/selected-node': selected };
-    const [place] = placeFor(asked, provisioner, nodes) ?? [];
+    const place = placeFor(asked, provisioner, nodes)?.[0]?.matchExpressions?.[0];
     expect(place?.values?.join() ?? place?.key).toBe(expected);
   });
 });

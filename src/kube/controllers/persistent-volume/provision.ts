@@ -3,12 +3,21 @@ import { given } from '../../../base/util/objects/given.js';
 import { trimEnd } from '../../../base/util/text/trim-end.js';
 import type {
   Node,
-  NodeSelectorRequirement,
+  NodeSelectorTerm,
   PersistentVolume,
   PersistentVolumeClaim,
   StorageClass,
 } from '../../api/api-types.js';
-import { isOwnNode, NODE_SERVER, OWN_PROVISIONER, RUNTIME_LABEL } from '../../api/own-nodes.js';
+import { hasCondition } from '../../api/conditions.js';
+import {
+  isOwnNode,
+  isProcessNode,
+  MACHINE_LABEL,
+  NODE_SERVER,
+  ON_ANY_OWN_NODE,
+  OWN_PROVISIONER,
+  onMachine,
+} from '../../api/own-nodes.js';
 import type { Draft } from '../../kit/index.js';
 import { PROVISIONED_BY, PROVISIONERS } from '../../kit/own-volumes.js';
 import { BOUND_BY, claimReference, classOf, SELECTED_NODE, sizeOf } from '../../kit/volume-match.js';
@@ -22,7 +31,7 @@ export function placeFor(
   claim: PersistentVolumeClaim,
   provisioner: string,
   nodes: readonly Node[],
-): NodeSelectorRequirement[] | undefined {
+): NodeSelectorTerm[] | undefined {
   if (!PROVISIONERS.has(provisioner)) return undefined;
   const own = nodes.filter(isOwnNode);
   const selected = claim.metadata.annotations?.[SELECTED_NODE];
@@ -35,15 +44,19 @@ export function placeFor(
       ? own.length > 0 || nodes.length === 0
       : own.length > 0 && own.length === nodes.length;
   if (!isOurs) return undefined;
-  // The process nodes of one server share its disk. Those of another server may be on another machine.
-  const machines = own.filter(({ metadata }) => metadata.labels?.[RUNTIME_LABEL] === 'process');
-  const serverOf = (node: Node | undefined) => node?.metadata.annotations?.[NODE_SERVER];
-  const first = machines.filter((node) => serverOf(node) === serverOf(machines[0]));
-  return first.length < machines.length ? onNodes(first) : [{ key: RUNTIME_LABEL, operator: 'Exists' }];
+  const processes = own.filter(isProcessNode);
+  const chosen = processes.find((node) => hasCondition(node, 'Ready')) ?? processes[0];
+  if (chosen === undefined) return ON_ANY_OWN_NODE;
+  const machine = chosen.metadata.labels?.[MACHINE_LABEL];
+  if (machine !== undefined) return onMachine(machine);
+  // During an upgrade a node may lack the label. The process nodes of one server share its disk.
+  const serverOf = ({ metadata }: Node) => metadata.annotations?.[NODE_SERVER];
+  return onNodes(processes.filter((node) => serverOf(node) === serverOf(chosen)));
 }
 
-function onNodes(nodes: readonly Node[]): NodeSelectorRequirement[] {
-  return [{ key: HOSTNAME, operator: 'In', values: nodes.map(({ metadata }) => metadata.labels?.[HOSTNAME] ?? '') }];
+function onNodes(nodes: readonly Node[]): NodeSelectorTerm[] {
+  const values = nodes.map(({ metadata }) => metadata.labels?.[HOSTNAME] ?? '');
+  return [{ matchExpressions: [{ key: HOSTNAME, operator: 'In', values }] }];
 }
 
 /** Returns why an empty directory is not what the claim asks for, or undefined if it is. */
@@ -56,7 +69,7 @@ export function unsupportedBy({ spec }: PersistentVolumeClaim): string | undefin
 export function volumeFor(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
-  place: NodeSelectorRequirement[],
+  place: NodeSelectorTerm[],
 ): Draft<PersistentVolume> {
   const name = `pvc-${claim.metadata.uid}`;
   const { provisioner, reclaimPolicy = 'Delete', mountOptions, parameters } = storageClass;
@@ -74,7 +87,7 @@ export function volumeFor(
       ...given({ mountOptions, volumeAttributesClassName: claim.spec.volumeAttributesClassName || undefined }),
       claimRef: claimReference(claim),
       hostPath: { path, type: 'DirectoryOrCreate' },
-      nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: place }] } },
+      nodeAffinity: { required: { nodeSelectorTerms: place } },
     },
   };
 }

@@ -17,6 +17,7 @@ import type { Runtime } from '../runtime/runtime.js';
 import { isFinal } from '../spec/phase.js';
 import { NodeHeartbeat } from './node-heartbeat.js';
 import type { NodeFacts } from './node-object.js';
+import { UnaskedPods } from './unasked-pods.js';
 import { VolumeAttacher } from './volume-attacher.js';
 
 export interface NodeOptions {
@@ -56,6 +57,7 @@ export class Kubelet {
   readonly #events: EventRecorder;
   readonly #status: StatusWriter;
   readonly #volumes: VolumeAttacher;
+  readonly #unasked: UnaskedPods;
   readonly #heartbeat: NodeHeartbeat;
   readonly #workers = new Map<string, PodWorker>();
   /** Pods whose resize waits for room, by uid, with the resources that they ask for. */
@@ -86,6 +88,7 @@ export class Kubelet {
     });
     this.#status = new StatusWriter(context);
     this.#volumes = new VolumeAttacher(context);
+    this.#unasked = new UnaskedPods(context.informers.of(NODES), this.#events);
     this.#heartbeat = new NodeHeartbeat({
       ...options,
       client,
@@ -119,7 +122,6 @@ export class Kubelet {
   start(): void {
     const pods = this.#context.informers.of(PODS);
     pods.addIndex(BY_NODE, (pod) => (pod.spec.nodeName ? [pod.spec.nodeName] : []));
-    this.#context.informers.of(NODES);
     this.#heartbeat.start();
   }
 
@@ -134,11 +136,12 @@ export class Kubelet {
         nodes.onChange({
           add: (node) => isOwn(node) && this.#heartbeat.onNode(node),
           update: (_, node) => {
+            this.#retryUnasked();
             if (!isOwn(node)) return;
             this.#heartbeat.onNode(node);
             this.#retryResizes();
           },
-          delete: (node) => isOwn(node) && this.#heartbeat.onNode(null),
+          delete: (node) => (isOwn(node) ? this.#heartbeat.onNode(null) : this.#retryUnasked()),
         }),
         pods.onChange({
           add: (pod) => this.#onPod(pod),
@@ -162,6 +165,7 @@ export class Kubelet {
     for (const worker of this.#workers.values()) worker.gone();
     this.#workers.clear();
     this.#deferred.clear();
+    this.#unasked.clear();
     this.#pendingAdmission.clear();
     this.#ips = null;
   }
@@ -211,6 +215,7 @@ export class Kubelet {
     // A pod that has a start time was admitted before, perhaps by an earlier release.
     const { startTime, phase } = pod.status;
     if (startTime !== undefined || isFinal(phase) || pod.metadata.deletionTimestamp) return this.#add(pod, null);
+    if (this.#unasked.holds(pod)) return;
     const findings = admissionFindings(pod, this.#unsafeSysctls);
     const refusal = firstRefusal(pod, findings, { runtime: this.runtime, events: this.#events });
     if (refusal !== null || this.#judge(pod) === null) return this.#add(pod, refusal);
@@ -218,6 +223,10 @@ export class Kubelet {
     this.#judgeAgain(uid).catch((err: Error) => {
       this.#context.log.error('admitting a pod failed', { pod: uid, error: err.stack });
     });
+  }
+
+  #retryUnasked(): void {
+    for (const pod of this.#unasked.list()) this.#onPod(pod);
   }
 
   /** The scheduler may have seen a label or a resource of the Node that has not reached this cache yet. */
@@ -231,6 +240,7 @@ export class Kubelet {
 
   #add(pod: Pod, refusal: PodFailure | null): void {
     const uid = pod.metadata.uid ?? '';
+    this.#unasked.forget(uid);
     if (pod.status.podIP && !pod.spec.hostNetwork) this.#spareIps?.keep(uid, pod.status.podIP);
     const { clock, log } = this.#context;
     const wasDeferred = hasCondition(pod, RESIZE_PENDING);
@@ -284,6 +294,7 @@ export class Kubelet {
   #onGone(pod: Pod): void {
     const uid = pod.metadata.uid ?? '';
     this.#pendingAdmission.delete(uid);
+    this.#unasked.forget(uid);
     const worker = this.#workers.get(uid);
     if (worker === undefined) return;
     this.#workers.delete(uid);

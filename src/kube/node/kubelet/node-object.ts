@@ -2,7 +2,7 @@
 
 import { getOwn } from '../../../base/util/objects/own.js';
 import type { Node, NodeCondition, NodeStatus } from '../../api/api-types.js';
-import { NODE_SERVER, RUNTIME_LABEL } from '../../api/own-nodes.js';
+import { MACHINE_LABEL, NODE_SERVER, RUNTIME_LABEL } from '../../api/own-nodes.js';
 import { timeText } from '../../api/time-text.js';
 
 export interface NodeFacts {
@@ -19,6 +19,8 @@ export interface NodeFacts {
   readonly osImage?: string;
   /** URL of the API server in the same process, through which alone the node is reached: `https://10.0.0.5:6443`. */
   readonly server?: string;
+  /** Id of the data directory of a process node. */
+  readonly machine?: string;
   /** Somebody else has created the Node. Its size, labels and addresses stay, and it is not created again. */
   readonly isLabelled?: boolean;
 }
@@ -38,7 +40,8 @@ export function newNode(facts: NodeFacts, status: NodeStatus): Node {
   };
 }
 
-export function nodeLabelsAndAnnotations({ name, runtimeVersion, server, isLabelled }: NodeFacts, known?: Node) {
+export function nodeLabelsAndAnnotations(facts: NodeFacts, known?: Node) {
+  const { name, runtimeVersion, server, machine, isLabelled } = facts;
   return {
     labels: {
       'kubernetes.io/hostname': name,
@@ -47,6 +50,7 @@ export function nodeLabelsAndAnnotations({ name, runtimeVersion, server, isLabel
       'beta.kubernetes.io/os': 'linux',
       'beta.kubernetes.io/arch': ARCHITECTURE,
       ...(isLabelled && known?.metadata.labels),
+      ...(machine !== undefined && { [MACHINE_LABEL]: machine }),
       [RUNTIME_LABEL]: runtimeVersion.replace(/:.*$/, ''),
     },
     annotations: server === undefined ? {} : { [NODE_SERVER]: server },

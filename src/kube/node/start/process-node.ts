@@ -14,6 +14,7 @@ import type { PodNetwork } from '../process/network/pod-network.js';
 import { ProcessRuntime } from '../process/process-runtime.js';
 import { canLimit } from '../process/user.js';
 import { offerFolders } from '../process/volumes/claimed-folders.js';
+import { machineId, tieVolumes } from '../process/volumes/machine-volumes.js';
 import { Images } from '../runtime/images.js';
 import { PodIps } from '../runtime/pod-ips.js';
 
@@ -51,6 +52,7 @@ export function startProcessNode(context: ControllerContext, options: ProcessNod
   const facts = {
     ...machineFacts(options.name ?? nodeName(hostname()), options.kubeletVersion),
     ...given({ address: options.address, server: options.server }),
+    machine: machineId(options.dataDir),
   };
   const namespaces = options.namespaces === false ? null : findNamespaces();
   if (namespaces === null && options.namespaces !== false) {
@@ -72,11 +74,12 @@ export function startProcessNode(context: ControllerContext, options: ProcessNod
   const kubelet = new Kubelet({ ...options, context, facts, runtime });
   kubelet.start();
   const endOffer = offerFolders(context, join(resolve(options.dataDir), 'volumes'));
+  const ties = tieVolumes(context, facts.machine);
   return {
     kubelet,
     async stop() {
       endOffer();
-      await kubelet.stop();
+      await Promise.all([kubelet.stop(), ties.stop()]);
       await runtime.close(kubelet.isOurs);
     },
   };

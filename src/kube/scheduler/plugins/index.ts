@@ -8,6 +8,7 @@ import { nodePorts } from './node-ports.js';
 import { leastAllocated, nodeResourcesFit } from './node-resources-fit.js';
 import { nodeUnschedulable } from './node-unschedulable.js';
 import { resourceClaims } from './resource-claims.js';
+import { simulatedNodes } from './simulated-nodes.js';
 import { taintPreference, taintToleration } from './taint-toleration.js';
 import { topologyPreference, topologySpread } from './topology-spread.js';
 import { volumes } from './volumes.js';
@@ -16,6 +17,7 @@ export const FILTERS: readonly FilterPlugin[] = [
   nodeUnschedulable,
   taintToleration,
   nodeAffinity,
+  simulatedNodes,
   nodePorts,
   nodeResourcesFit,
   volumes,

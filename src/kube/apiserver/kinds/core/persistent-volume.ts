@@ -3,6 +3,7 @@ import { getOwn } from '../../../../base/util/objects/own.js';
 import type { PersistentVolume, PersistentVolumeSpec, VolumeNodeAffinity } from '../../../api/api-types.js';
 import { copyJson, equalJson } from '../../../api/json-value.js';
 import { checkDnsSubdomain } from '../../../api/names.js';
+import { isUntied } from '../../../api/own-nodes.js';
 import { AGE, NAME, text, UNSET, wide } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -114,7 +115,8 @@ function validateChange(volume: Field<PersistentVolume>, { spec: then }: Persist
   if (!equalJson(sources, before)) source.forbidden(`${source.path} is immutable after creation`);
   // Kubernetes reports these without `spec`.
   spec.at('volumeMode').as('volumeMode').unchanged(then.volumeMode);
-  if (then.nodeAffinity) {
+  // A process node ties a volume to its machine, if the provisioner could not.
+  if (then.nodeAffinity && !isUntied(then.nodeAffinity)) {
     const why = `${IMMUTABLE}, except for updating from beta label to GA`;
     spec.at('nodeAffinity').as('nodeAffinity').unchanged(withRenamedLabels(then.nodeAffinity, now.nodeAffinity), why);
   }

@@ -1,9 +1,10 @@
 import { stat } from 'node:fs/promises';
-import type { PersistentVolume } from '../../../api/api-types.js';
+import type { PersistentVolume, Pod } from '../../../api/api-types.js';
 import { persistentVolumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, sleep } from '../../../kit/index.js';
 import { openHostPath } from './host-path.js';
+import { checkMachine } from './machine-volumes.js';
 import type { Ownership } from './ownership.js';
 import { giveToGroup } from './ownership.js';
 
@@ -12,7 +13,7 @@ const BOUND_WITHIN_MS = 10_000;
 const POLL_MS = 100;
 
 export interface ClaimRequest {
-  readonly namespace: string;
+  readonly pod: Pod;
   readonly claim: string;
   readonly owner: Ownership;
   readonly signal: AbortSignal;
@@ -21,6 +22,7 @@ export interface ClaimRequest {
 /** @throws Error `error processing PVC ns/data: PVC is not bound` */
 export async function openClaim(request: ClaimRequest, context: ControllerContext): Promise<string> {
   const volume = await boundVolume(request, context);
+  await checkMachine(context, volume, request.pod);
   const { spec } = volume;
   const { group } = request.owner;
   if (spec.volumeMode === 'Block') throw new Error('block volumes cannot be given to processes of this machine');
@@ -34,10 +36,11 @@ export async function openClaim(request: ClaimRequest, context: ControllerContex
 }
 
 async function boundVolume(
-  { namespace, claim, signal }: ClaimRequest,
+  { pod, claim, signal }: ClaimRequest,
   context: ControllerContext,
 ): Promise<PersistentVolume> {
   const { clock, informers } = context;
+  const { namespace = '' } = pod.metadata;
   const claims = informers.of(PERSISTENT_VOLUME_CLAIMS);
   const volumes = informers.of(PERSISTENT_VOLUMES);
   await Promise.all([claims.whenSynced(), volumes.whenSynced()]);

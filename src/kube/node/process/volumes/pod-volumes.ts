@@ -100,8 +100,7 @@ export class PodVolumes {
     if (volume.hostPath) return openHostPath(volume.hostPath.path, volume.hostPath.type);
     const claim = claimNameOf(pod, volume);
     if (claim === undefined) throw unknownKind(volumeSources(volume)[0]);
-    const { namespace = '' } = pod.metadata;
-    return openClaim({ namespace, claim, owner, signal: this.#closing.signal }, this.#context);
+    return openClaim({ pod, claim, owner, signal: this.#closing.signal }, this.#context);
   }
 
   async #openEmpty(pod: Pod, { name, emptyDir }: Volume, path: string, { group }: Ownership): Promise<void> {
