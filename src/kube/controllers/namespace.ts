@@ -10,6 +10,7 @@ import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
 import { isNotFound, keyOf, NAMESPACES, on, orNull, PODS, runController } from '../kit/index.js';
 import { isTerminating } from './pods.js';
+import { hiddenResources } from './unreadable.js';
 import { writeStatus } from './write-status.js';
 
 const FINALIZER = 'kubernetes';
@@ -78,7 +79,7 @@ async function empty(context: ControllerContext, namespace: string): Promise<Rem
     counts: new Map(),
     finalizers: new Map(),
     errors: [],
-    undiscovered: failures,
+    undiscovered: [...failures, ...(await hiddenResources(context))],
     grace: 0,
   };
   const deletable = resources.filter(
@@ -101,7 +102,7 @@ async function emptyResource(
 ): Promise<void> {
   const client = context.client.resource(gvr);
   try {
-    const before = await client.list(namespace);
+    const before = await client.list(namespace, { placeholders: true });
     if (before.items.length === 0) return;
     const propagationPolicy = 'Background';
     if (verbs.includes('deletecollection')) await client.deleteCollection(namespace, { propagationPolicy });

@@ -8,10 +8,11 @@ import type { ResourceQuota } from '../api/api-types.js';
 import type { KubeObject } from '../api/object.js';
 import { amountsOf } from '../api/resource-amounts.js';
 import { countedKinds, isCounted, recount } from '../apiserver/admission/quota-recount.js';
-import { attributesClassesOf, usageOf } from '../apiserver/admission/quota-usage.js';
+import { attributesClassesOf, kindCountedBy, usageOf } from '../apiserver/admission/quota-usage.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, Informer, StartController } from '../kit/index.js';
 import { keyOf, on, orNull, RESOURCE_QUOTAS, runController, splitKey } from '../kit/index.js';
+import { lacksSome, UNREADABLE_RECHECK_MS } from './unreadable.js';
 
 const NAME = 'resourcequota-controller';
 /** As in Kubernetes, only this count frees what a pod on a lost node has used. */
@@ -54,6 +55,14 @@ export const startResourceQuotas: StartController = (context) => {
       if (quota === undefined) return undefined;
       const objects = await counted.list(namespace, countedKinds(quota));
       const status = recount(quota, objects, context.clock.now());
+      for (const resource of Object.keys(status.used)) {
+        // Without an unreadable object the count would be too low, so the usage stays as admission has charged it.
+        if (!counted.lacksSome(namespace, kindCountedBy(resource))) continue;
+        const charged = quota.status.used?.[resource];
+        if (charged === undefined) delete status.used[resource];
+        else status.used[resource] = charged;
+        queue.addAfter(key, UNREADABLE_RECHECK_MS);
+      }
       if (isDeepStrictEqual(status, quota.status)) return RESYNC_MS;
       const { resourceVersion = '' } = quota.metadata;
       if (isLess(status, quota) && settled !== resourceVersion) {
@@ -107,6 +116,11 @@ class CountedObjects {
       if (informer !== undefined) found.push([kind, informer.list(namespace)]);
     }
     return found;
+  }
+
+  lacksSome(namespace: string, { group, plural }: ResourceName): boolean {
+    const informer = this.#informers.get(`${group}/${plural}`);
+    return informer !== undefined && lacksSome(informer, namespace);
   }
 
   stop(): void {

@@ -36,6 +36,8 @@ export interface ListQuery {
   readonly resourceVersion?: string;
   readonly limit?: number;
   readonly continue?: string;
+  /** For informers: Keel reports an object that it cannot read by a placeholder, and not by an error. */
+  readonly placeholders?: boolean;
 }
 
 /** Options of `create`, `update`, `patch` and `post`. */
@@ -136,6 +138,11 @@ export interface Informer<T extends KubeObject = KubeObject> {
   readonly synced: boolean;
   /** True from a failed list or watch until a watch works again. Changes may be missing meanwhile. */
   readonly stale?: boolean;
+  /**
+   * Keys of the objects that exist, but that the server cannot read. The informer has them as it last saw them, or not
+   * at all. @param namespace '' or absent for all
+   */
+  unreadable?(namespace?: string): string[];
   whenSynced(): Promise<void>;
   get(namespace: string, name: string): T | undefined;
   /** Lists one namespace, or all if it is '' or absent. */

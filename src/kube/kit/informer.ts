@@ -1,5 +1,6 @@
 import { stackOf } from '../../base/util/thrown.js';
 import type { KubeObject } from '../api/object.js';
+import { problemOf } from '../api/unreadable.js';
 import type { Gvr, Informer, InformerHandler, KubeClock, Logger, ResourceClient } from './api.js';
 import { Reflector } from './reflector.js';
 
@@ -44,6 +45,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   readonly gvr: Gvr<T>;
   readonly #options: InformerOptions<T>;
   readonly #objects = new Map<string, T>();
+  #unreadable = new Set<string>();
   readonly #indexes = new Map<string, Index<T>>();
   readonly #handlers = new Set<InformerHandler<T>>();
   readonly #stopping = new AbortController();
@@ -59,7 +61,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     const copy = {
       replace: (objects: readonly T[]) => this.#replace(objects),
       put: (object: T) => this.#put(object),
-      remove: (object: T) => this.#remove(object, { finalStateUnknown: false }),
+      remove: (object: T) => this.#deleted(object),
     };
     this.#reflector = new Reflector(options, copy, this.#stopping.signal);
     this.addIndex('namespace', (object) => [object.metadata.namespace ?? '']);
@@ -74,6 +76,10 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
 
   get stale(): boolean {
     return this.#reflector.isStale;
+  }
+
+  unreadable(namespace = ''): string[] {
+    return [...this.#unreadable].filter((key) => namespace === '' || splitKey(key).namespace === namespace);
   }
 
   /** Last version seen. */
@@ -129,7 +135,9 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   /** Takes a new list. Objects that are missing from it were deleted, in an unknown final state. */
   #replace(objects: readonly T[]): void {
     const listed = new Map(objects.map((object) => [keyOf(object), object]));
+    this.#unreadable = new Set(objects.filter(problemOf).map(keyOf));
     for (const [key, object] of [...this.#objects]) {
+      if (this.#unreadable.has(key)) continue;
       const now = listed.get(key);
       // Deleted, or replaced by an object of the same name.
       const isGone = now === undefined || now.metadata.uid !== object.metadata.uid;
@@ -142,6 +150,13 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
 
   #put(object: T): void {
     const key = keyOf(object);
+    const problem = problemOf(object);
+    if (problem !== undefined) {
+      this.#unreadable.add(key);
+      this.#options.log.warn('the informer cannot follow an object', { resource: this.gvr.plural, error: problem });
+      return;
+    }
+    this.#unreadable.delete(key);
     const old = this.#objects.get(key);
     if (old !== undefined && old.metadata.resourceVersion === object.metadata.resourceVersion) return;
     for (const index of this.#indexes.values()) leave(index, key);
@@ -149,6 +164,13 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     for (const [name, index] of this.#indexes) this.#enter(name, index, key, object);
     for (const handler of [...this.#handlers])
       this.#runHandler(() => (old === undefined ? handler.add?.(object) : handler.update?.(old, object)));
+  }
+
+  #deleted(last: T): void {
+    const key = keyOf(last);
+    this.#unreadable.delete(key);
+    const finalStateUnknown = problemOf(last) !== undefined;
+    this.#remove(finalStateUnknown ? (this.#objects.get(key) ?? last) : last, { finalStateUnknown });
   }
 
   #remove(last: T, { finalStateUnknown }: { finalStateUnknown: boolean }): void {

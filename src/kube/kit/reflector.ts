@@ -33,7 +33,7 @@ interface ReflectorOptions<T extends KubeObject> {
   readonly quietMs?: number;
 }
 
-/** The local copy that a reflector keeps current. Its methods do not throw. */
+/** The local copy that a reflector keeps current. Its methods do not throw, and also get placeholders. */
 export interface ReflectedCopy<T> {
   replace(objects: readonly T[]): void;
   put(object: T): void;
@@ -118,7 +118,7 @@ export class Reflector<T extends KubeObject> {
 
   #selection(): ListQuery {
     const { labelSelector, fieldSelector } = this.#options;
-    return given({ labelSelector, fieldSelector });
+    return { ...given({ labelSelector, fieldSelector }), placeholders: true };
   }
 
   async #list(): Promise<void> {

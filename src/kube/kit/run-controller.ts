@@ -50,10 +50,17 @@ export function reads(informer: Informer): Source {
   return on(informer, () => []);
 }
 
-/** Returns the informer's object with this key. */
+/**
+ * Returns the informer's object with this key.
+ * @throws Error if the informer lacks it only because the server cannot read it: undefined would mean deleted
+ */
 export function lookUp<T extends KubeObject>(informer: Informer<T>, key: string): T | undefined {
   const { namespace, name } = splitKey(key);
-  return informer.get(namespace, name);
+  const object = informer.get(namespace, name);
+  if (object === undefined && informer.unreadable?.(namespace).includes(key)) {
+    throw new Error(`${informer.gvr.plural} ${key} exists, but cannot be read by the server`);
+  }
+  return object;
 }
 
 /** Returns the shortest of the given times that are still to come, for `sync` to return. */

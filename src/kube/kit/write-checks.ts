@@ -26,6 +26,7 @@ const OTHER_OPTIONS = [
   ...['apiVersion', 'kind', 'gracePeriodSeconds', 'orphanDependents', 'pretty', 'timeout', 'timeoutSeconds'],
   ...['resourceVersion', 'resourceVersionMatch', 'limit', 'continue', 'allowWatchBookmarks', 'sendInitialEvents'],
   'ignoreStoreReadErrorWithClusterBreakingPotential',
+  'placeholders',
 ];
 
 /** @param call names the call in the error: `delete of secrets` */

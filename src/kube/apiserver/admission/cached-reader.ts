@@ -1,4 +1,7 @@
-/** ObjectReader that answers from memory. The first read of a kind starts a watch of it. */
+/**
+ * ObjectReader that answers from memory. The first read of a kind starts a watch of it. Like the store, it fails
+ * with 500 where an object cannot be read, so that admission does not go on without a policy or quota.
+ */
 
 import type { KubeObject } from '../../api/object.js';
 import type { Kind, Kinds, ObjectReader } from '../kinds/kind.js';
@@ -61,6 +64,7 @@ export class CachedReader implements ObjectReader {
     if (!watched.synced && !(await watched.whenSynced(SYNC_MS))) {
       return this.#live.get(group, plural, namespace, name, version);
     }
+    watched.mustBeReadable(namespace, name);
     return watched.get(namespace, name) ?? null;
   }
 
@@ -69,7 +73,9 @@ export class CachedReader implements ObjectReader {
     if (watched === undefined) return [];
     if (!watched.synced && !(await watched.whenSynced(SYNC_MS)))
       return this.#live.list(group, plural, namespace, version);
-    return [...watched.list(namespace === '' ? undefined : namespace)];
+    const within = namespace === '' ? undefined : namespace;
+    watched.mustBeReadable(within);
+    return [...watched.list(within)];
   }
 
   stop(): void {

@@ -69,7 +69,7 @@ export function namespaceOf(info: RequestInfo, kind: Kind): string {
 }
 
 /** Selectors of the query, as at most one name and a filter for the rest. @throws ApiError 400 */
-function selection({ query, name }: RequestInfo, kind: Kind): { name?: string; filter?: ObjectFilter } {
+function selection({ query, name }: RequestInfo, kind: Kind): Pick<ListOptions, 'name' | 'filter' | 'placeholders'> {
   const selected = parseSelection(query.get('labelSelector'), query.get('fieldSelector'), kind.fieldSelectors);
   // The request was authorised only for the name in its path.
   if (name !== '' && selected.fields.length > 0 && selected.name !== name) {
@@ -79,14 +79,21 @@ function selection({ query, name }: RequestInfo, kind: Kind): { name?: string; f
   return {
     ...(only === undefined ? {} : { name: only }),
     ...(selected.filter === undefined ? {} : { filter: filterOf(selected, kind) }),
+    ...(isTrue(query.get('placeholders')) ? { placeholders: true } : {}),
   };
 }
 
 /** Selects by what is known of an object without parsing it. */
 function filterOf({ labels, fields }: Selection, { fieldSelectors }: Kind): ObjectFilter {
-  return (object) =>
-    matchesLabels(labels, object.labels) &&
-    (fields.length === 0 || matchesFields(fields, object.fields(fieldSelectors)));
+  const ofKey = fields.filter(({ field }) => field === 'metadata.name' || field === 'metadata.namespace');
+  return (object) => {
+    // An unreadable object may have any labels and fields, apart from those in its key.
+    if (object.problem !== undefined) return matchesFields(ofKey, object.fields(undefined));
+    return (
+      matchesLabels(labels, object.labels) &&
+      (fields.length === 0 || matchesFields(fields, object.fields(fieldSelectors)))
+    );
+  };
 }
 
 /** @throws ApiError 400 */

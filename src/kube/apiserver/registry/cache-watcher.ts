@@ -1,3 +1,5 @@
+import { expired } from '../../api/api-error.js';
+import { storageReadError } from '../../api/unreadable.js';
 import type { EncodedObject } from './encoded-object.js';
 import type { CacheEvent, EventRing } from './event-ring.js';
 import type { ObjectFilter, StoreEvent, StoreWatch, WatchSink } from './object-store.js';
@@ -13,6 +15,7 @@ export interface WatcherSpec {
   readonly name: string | undefined;
   readonly filter: ObjectFilter | undefined;
   readonly bookmarks: boolean;
+  readonly placeholders: boolean;
 }
 
 /** Objects to deliver before the first change. */
@@ -30,6 +33,8 @@ export interface WatcherHost {
   readonly revision: number;
   /** Whether the ring has had its last event. */
   readonly closed: boolean;
+  /** Says why an object cannot be read now, if that is so. */
+  problemAt(namespace: string, name: string): string | undefined;
   bookmark(revision: number, initialEventsEnd: boolean): StoreEvent;
   gone(watcher: CacheWatcher): void;
 }
@@ -147,8 +152,17 @@ export class CacheWatcher implements StoreWatch {
     const before = event.previous !== null && (filter === undefined || filter(event.previous));
     const after = event.object !== null && (filter === undefined || filter(event.object));
     if (!before && !after) return;
+    const isUnknown = event.previous?.problem !== undefined || event.object?.problem !== undefined;
+    if (isUnknown && !this.spec.placeholders) return this.end(this.#unreadable(event));
     this.#revision = event.revision;
     this.#send(!after ? event.deleted : before ? event.modified : event.added);
+  }
+
+  /** Once the object is readable or removed, 410 makes the client list again. A 500 would recur at each retry. */
+  #unreadable({ namespace, objectName }: CacheEvent): Error {
+    const problem = this.#host.problemAt(namespace, objectName);
+    if (problem !== undefined) return storageReadError(problem);
+    return expired(`too old resource version: ${this.#revision} (a version of "${objectName}" could not be read)`);
   }
 
   #send(event: StoreEvent): void {

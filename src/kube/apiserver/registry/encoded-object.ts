@@ -2,6 +2,7 @@ import { objectText } from '../../api/encoding/raw-json.js';
 import type { KubeObject } from '../../api/object.js';
 import type { FieldReaders, FieldValues } from '../../api/selectors/field-selector.js';
 import { fieldValues } from '../../api/selectors/field-selector.js';
+import { problemOf } from '../../api/unreadable.js';
 import { encodeStored, isComplete, markComplete, parseStored } from './codec.js';
 
 /** Start of the stored form of all objects of one type, up to the first field of metadata. */
@@ -72,6 +73,8 @@ export class EncodedObject {
   readonly labels: Readonly<Record<string, string>> | undefined;
   /** Whether it has the defaults of its version. */
   readonly isComplete: boolean;
+  /** Set only in the placeholder of an object that cannot be read. */
+  readonly problem: string | undefined;
   readonly #head: Head;
   #object: Pick<WeakRef<KubeObject>, 'deref'> | undefined;
   #fields: FieldValues | undefined;
@@ -83,7 +86,7 @@ export class EncodedObject {
     head: Head,
     value: Buffer,
     revision: number,
-    { name, labels, isComplete }: Pick<EncodedObject, 'name' | 'labels' | 'isComplete'>,
+    { name, labels, isComplete, problem }: Pick<EncodedObject, 'name' | 'labels' | 'isComplete' | 'problem'>,
     object?: KubeObject,
   ) {
     this.#head = head;
@@ -92,6 +95,7 @@ export class EncodedObject {
     this.name = name;
     this.labels = labels;
     this.isComplete = isComplete;
+    this.problem = problem;
     if (object !== undefined) this.#remember(object);
   }
 
@@ -101,7 +105,7 @@ export class EncodedObject {
    */
   static of(object: KubeObject, value: Buffer = encodeStored(object)): EncodedObject {
     const { name, labels, resourceVersion } = object.metadata;
-    const kept = { name, labels, isComplete: isComplete(object) };
+    const kept = { name, labels, isComplete: isComplete(object), problem: problemOf(object) };
     return new EncodedObject(headOf(object), ownCopy(value), Number(resourceVersion), kept, object);
   }
 

@@ -123,7 +123,7 @@ export class ListPages {
     for (const kv of kvs) {
       if (limit > 0 && items.length >= limit) break;
       used++;
-      const object = this.#reader.decode(kv);
+      const object = this.#reader.encoded(kv);
       if (filter === undefined || filter(object)) items.push(object);
     }
     return used;

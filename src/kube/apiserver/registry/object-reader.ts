@@ -1,5 +1,5 @@
 import type { KeelClient, KeyValue, RangeResult } from '../../../client/index.js';
-import { internalError } from '../../api/api-error.js';
+import { mustBeReadable } from '../../api/unreadable.js';
 import type { KubeClock } from '../../util/clock.js';
 import { sleep } from '../../util/clock.js';
 import type { EncodedObject } from './encoded-object.js';
@@ -23,16 +23,17 @@ export class ObjectReader {
     this.#waitMs = waitMs;
   }
 
-  /** @throws ApiError 500 if the value is no object */
-  decode(kv: KeyValue): EncodedObject {
+  /** @returns a placeholder if the value cannot be read */
+  encoded(kv: KeyValue): EncodedObject {
     const key = kv.key.toString('utf8');
-    const known = this.#cache.known(kv, key);
-    if (known !== undefined) return known;
-    try {
-      return this.#cache.decode(kv);
-    } catch (err) {
-      throw internalError(`the stored object ${key} cannot be read: ${(err as Error).message}`);
-    }
+    return this.#cache.known(kv, key) ?? this.#cache.decode(kv, key);
+  }
+
+  /** @throws ApiError 500 if the value cannot be read */
+  decode(kv: KeyValue): EncodedObject {
+    const encoded = this.encoded(kv);
+    mustBeReadable([encoded]);
+    return encoded;
   }
 
   /** Reads one row by quorum; null if it does not exist. */

@@ -5,7 +5,7 @@
 import type { KubeObject } from '../../api/object.js';
 import type { EncodedObject } from './encoded-object.js';
 
-/** Whether an object matches the label and field selectors. */
+/** Whether an object matches the label and field selectors. For a placeholder: whether its object may match. */
 export type ObjectFilter = (object: EncodedObject) => boolean;
 
 export interface Preconditions {
@@ -28,6 +28,8 @@ export interface ListOptions {
   readonly continue?: string;
   /** Without a filter remainingItemCount is known. */
   readonly filter?: ObjectFilter;
+  /** Unreadable objects come as placeholders (`api/unreadable.ts`). Otherwise they fail the list with 500. */
+  readonly placeholders?: boolean;
 }
 
 /** How far a list goes. */
@@ -111,13 +113,15 @@ export interface WatchOptions {
   readonly bookmarks?: boolean;
   /** Sends the state (not older than resourceVersion) as ADDED events, then a marked bookmark, then changes. */
   readonly sendInitialEvents?: boolean;
+  /** Unreadable objects come as placeholders (`api/unreadable.ts`). Otherwise they end the watch with an error. */
+  readonly placeholders?: boolean;
 }
 
 /** Receiver of a watch's events. Calls are in order and never overlap. */
 export interface WatchSink {
   /** @returns false to pause the watch until `resume`. A sink that pauses too long is ended with 410. */
   event(event: StoreEvent): boolean;
-  /** Last call. `error` is an ApiError (410), or null after a clean close. */
+  /** Last call. `error` is an ApiError (410, 500), or null after a clean close. */
   end(error: Error | null): void;
 }
 
@@ -182,7 +186,7 @@ export interface ObjectStore {
     options?: UpdateOptions,
   ): Promise<KubeObject>;
   list(options: ListOptions): Promise<ObjectList>;
-  /** Starts a watch. Errors of the start (410, 504) reject the promise, later ones go to the sink. */
+  /** Starts a watch. Errors of the start (410, 500, 504) reject the promise, later ones go to the sink. */
   watch(options: WatchOptions, sink: WatchSink): Promise<StoreWatch>;
   /** Number of objects in the cache; null while it is not live. */
   count(): number | null;

@@ -17,7 +17,7 @@ export interface PastOptions {
   readonly keyPrefix: KeyPrefix;
   readonly clock: KubeClock;
   readonly limits: PastLimits;
-  /** Decodes a row; null if it cannot be read. */
+  /** Decodes a row; null if its key is not an object's. */
   readonly entry: (kv: KeyValue) => CacheEntry | null;
 }
 
@@ -87,7 +87,6 @@ class HistoryRead {
     const object = type === 'put' ? (entry(kv)?.encoded ?? null) : null;
     if (object === null) this.#last.delete(key);
     else this.#last.set(key, object);
-    if (object === null && previous === null) return true;
     const event = new CacheEvent(at, kv.modRevision, object, previous, kv.value.length);
     this.#events.push(event);
     this.#bytes += event.bytes;

@@ -2,6 +2,7 @@ import type { KeelClient, KeyValue, LeaseId, TxnResult } from '../../../client/i
 import { Compare, KeelError, Op } from '../../../client/index.js';
 import { ApiError, alreadyExists, conflict, notFound } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
+import { mustBeReadable } from '../../api/unreadable.js';
 import type { KubeClock } from '../../util/clock.js';
 import { joinTurn, yieldIfBusy } from '../../util/turn.js';
 import { encodeStored, sameStored, withResourceVersion } from './codec.js';
@@ -142,9 +143,10 @@ export class PrefixStore implements ObjectStore {
     const least = point.from === 'at-least' ? point.revision : 0;
     if (point.from === 'any') await this.#cache.catchUp();
     if (point.from !== 'newest' && this.#cache.live && this.#cache.revision >= least) {
-      const object = this.#cache.get(key);
-      if (object === undefined) throw notFound(this.#spec, name);
-      return object;
+      const cached = this.#cache.get(key);
+      if (cached === undefined) throw notFound(this.#spec, name);
+      mustBeReadable([cached]);
+      return cached.object;
     }
     const { kv } = await asApiError(this.#reader.row(key, least));
     if (kv === null) throw notFound(this.#spec, name);
@@ -194,11 +196,13 @@ export class PrefixStore implements ObjectStore {
     const point = listPoint(options);
     // Only the store knows whether the revision of a continue token is compacted, and the token expired.
     const fromCache = options.continue ? null : await this.#listFromCache(scope, filter, point, options.limit);
-    return fromCache ?? asApiError(this.#pages.list(scope, options, filter, point));
+    const list = fromCache ?? (await asApiError(this.#pages.list(scope, options, filter, point)));
+    if (!options.placeholders) mustBeReadable(list.encoded);
+    return list;
   }
 
   async watch(options: WatchOptions, sink: WatchSink): Promise<StoreWatch> {
-    const { name, filter, bookmarks = false, sendInitialEvents } = options;
+    const { name, filter, bookmarks = false, placeholders = false, sendInitialEvents } = options;
     const point = readPoint(options.resourceVersion);
     const least = point.from === 'at-least' ? point.revision : 0;
     await asApiError(this.#cache.start(sendInitialEvents === true ? 0 : least));
@@ -208,7 +212,7 @@ export class PrefixStore implements ObjectStore {
     if (!(await this.#cache.reach(wanted, this.#freshnessWaitMs))) {
       throw tooLargeResourceVersion(wanted, this.#cache.revision);
     }
-    const spec = { namespace: options.namespace, name, filter, bookmarks };
+    const spec = { namespace: options.namespace, name, filter, bookmarks, placeholders };
     const isFresh = point.from !== 'at-least';
     // Without sendInitialEvents the state is sent first unless the client named a version.
     const stateFirst = sendInitialEvents ?? isFresh;
@@ -246,7 +250,8 @@ export class PrefixStore implements ObjectStore {
   }
 
   #firstLook(key: string, options: UpdateOptions): CurrentState | null {
-    const object = options.cached ?? (this.#cache.live ? this.#cache.get(key) : undefined);
+    const cached = this.#cache.live ? this.#cache.get(key) : undefined;
+    const object = options.cached ?? (cached?.problem === undefined ? cached?.object : undefined);
     if (object === undefined) return null;
     return { object, revision: Number(object.metadata.resourceVersion), fresh: false };
   }

@@ -1,8 +1,10 @@
 import { randomInt } from 'node:crypto';
 import type { Logger } from '../../../base/util/interfaces/log.js';
+import { given } from '../../../base/util/objects/given.js';
 import type { Header, KeelClient, KeyValue, Watch, WatchBatch } from '../../../client/index.js';
 import { serviceUnavailable } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
+import { mustBeReadable, placeholderOf } from '../../api/unreadable.js';
 import type { KubeClock } from '../../util/clock.js';
 import { sleep } from '../../util/clock.js';
 import { isLongTurn, startTurn, yieldIfBusy } from '../../util/turn.js';
@@ -82,8 +84,6 @@ export class WatchCache implements WatcherHost {
   #checking = false;
   /** The watch was interrupted, and the store has not been checked for a restore since. */
   #inDoubt = false;
-  /** A stored value could not be decoded. */
-  #lacksSome = false;
   /** Read of past events in progress, shared by all watches that need one. */
   #extending: Promise<CacheEvent[] | null> | null = null;
   #bookmarkTimer: unknown = null;
@@ -157,8 +157,12 @@ export class WatchCache implements WatcherHost {
   }
 
   /** @returns the last known object, if it exists */
-  get(key: string): KubeObject | undefined {
-    return this.#objects.get(key)?.encoded.object;
+  get(key: string): EncodedObject | undefined {
+    return this.#objects.get(key)?.encoded;
+  }
+
+  problemAt(namespace: string, name: string): string | undefined {
+    return this.get(this.#keyPrefix.key(namespace, name))?.problem;
   }
 
   /** Cached object of a row that was read from the store, if it has the row's revision. */
@@ -168,9 +172,23 @@ export class WatchCache implements WatcherHost {
     return entry.createRevision === kv.createRevision && entry.bytes === kv.value.length ? entry.encoded : undefined;
   }
 
-  /** @throws Error if the value is no stored object */
-  decode(kv: KeyValue, plain = this.#kind.encryption.decrypt(kv.value, kv.key.toString('utf8'))): EncodedObject {
-    return EncodedObject.of(decodeStored(plain, kv.modRevision, this.#kind.setDefaults));
+  /**
+   * @param known finds the object of a plain value that needs no decoding
+   * @returns a placeholder if the value cannot be decrypted, or is no stored object
+   */
+  decode(kv: KeyValue, key: string, known?: (plain: Buffer) => EncodedObject | undefined): EncodedObject {
+    const { apiVersion, kind, encryption, setDefaults } = this.#kind;
+    try {
+      const plain = encryption.decrypt(kv.value, key);
+      return known?.(plain) ?? EncodedObject.of(decodeStored(plain, kv.modRevision, setDefaults));
+    } catch (err) {
+      const { namespace, name = key } = this.#keyPrefix.parse(key) ?? {};
+      const metadata = { name, ...given({ namespace: namespace || undefined }), resourceVersion: `${kv.modRevision}` };
+      // The error of the JSON parser quotes the value, which may be a part of a Secret.
+      const why = err instanceof SyntaxError ? 'it is not valid JSON' : (err as Error).message;
+      const problem = `the stored object ${key} cannot be read: ${why}`;
+      return EncodedObject.of(placeholderOf({ apiVersion, kind, metadata }, problem));
+    }
   }
 
   /** Objects in the order of their keys, from `start` up to the end of the scope. */
@@ -238,12 +256,12 @@ export class WatchCache implements WatcherHost {
     return (await this.reach(header.revision, PROGRESS_EVERY_MS)) && this.#isTrusted;
   }
 
-  /** Whether the cache is live, complete, and not suspected to precede a restore. */
+  /** Whether the cache is live, and not suspected to precede a restore. */
   get #isTrusted(): boolean {
-    return this.live && !this.#checking && !this.#lacksSome;
+    return this.live && !this.#checking;
   }
 
-  /** Sends the current state, then changes. */
+  /** Sends the current state, then changes. @throws ApiError 500 if that state has an unreadable object */
   watchFromNow(spec: WatcherSpec, sink: WatchSink, mark: boolean): CacheWatcher {
     const watcher = new CacheWatcher(this, spec, sink, this.ring.end, this.#revision);
     const { namespace, name, filter } = spec;
@@ -251,6 +269,7 @@ export class WatchCache implements WatcherHost {
     const isWanted: ObjectFilter = (object) =>
       (name === undefined || object.name === name) && (filter === undefined || filter(object));
     const { items: objects } = this.find(scope, scope.start, isWanted);
+    if (!spec.placeholders) mustBeReadable(objects);
     watcher.beginWith({ objects, revision: this.#revision, mark });
     return this.#add(watcher);
   }
@@ -343,7 +362,6 @@ export class WatchCache implements WatcherHost {
 
   #fill(rows: Rows): void {
     this.#objects.clear();
-    this.#lacksSome = false;
     for (const kv of rows.kvs) {
       const entry = this.#entry(kv);
       if (entry !== null) this.#objects.set(entry);
@@ -358,20 +376,16 @@ export class WatchCache implements WatcherHost {
     this.#clusterId = rows.clusterId;
   }
 
+  /** @returns null if the key is not an object's */
   #entry(kv: KeyValue): CacheEntry | null {
     const key = kv.key.toString('utf8');
     const at = this.#keyPrefix.parse(key);
     if (at === null) return null;
-    try {
-      const { modRevision: revision, createRevision } = kv;
-      const plain = this.#kind.encryption.decrypt(kv.value, key);
-      const encoded = this.#ownObject(key, plain, revision) ?? this.decode(kv, plain);
-      return { key, ...at, revision, createRevision, encoded, bytes: kv.value.length };
-    } catch (err) {
-      this.#lacksSome = true;
-      this.#log.warn('a stored object cannot be read', { key, error: (err as Error).message });
-      return null;
-    }
+    const { modRevision: revision, createRevision } = kv;
+    const encoded = this.decode(kv, key, (plain) => this.#ownObject(key, plain, revision));
+    if (encoded.problem !== undefined)
+      this.#log.warn('a stored object cannot be read', { key, error: encoded.problem });
+    return { key, ...at, revision, createRevision, encoded, bytes: kv.value.length };
   }
 
   #ownObject(key: string, value: Buffer, revision: number): EncodedObject | undefined {
@@ -413,7 +427,7 @@ export class WatchCache implements WatcherHost {
       if (kv.modRevision <= this.#revision) continue;
       const key = kv.key.toString('utf8');
       if (type === 'delete') this.#remove(key, kv.modRevision);
-      else this.#put(kv, key);
+      else this.#put(kv);
     }
     const last = batch.events[batch.events.length - 1];
     // More events may follow up to the header's revision. Only a batch without events confirms that revision.
@@ -423,10 +437,9 @@ export class WatchCache implements WatcherHost {
     else this.#pump();
   }
 
-  #put(kv: KeyValue, key: string): void {
+  #put(kv: KeyValue): void {
     const entry = this.#entry(kv);
-    // Clients see an undecodable value as a deletion.
-    if (entry === null) return this.#remove(key, kv.modRevision);
+    if (entry === null) return;
     const before = this.#objects.set(entry);
     const bytes = kv.value.length + EVENT_BYTES;
     this.ring.push(new CacheEvent(entry, entry.revision, entry.encoded, before?.encoded ?? null, bytes));

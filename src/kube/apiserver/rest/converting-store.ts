@@ -5,7 +5,12 @@ import type { KubeObject } from '../../api/object.js';
 import type { Convert } from '../kinds/kind.js';
 import type { CreateOptions, ListOptions, ObjectStore, StoreEvent, StoreWatch } from '../registry/index.js';
 import { ChangeEvent, EncodedObject, ObjectList, withResourceVersion } from '../registry/index.js';
-import type { Updated, UpdateOptions, WatchOptions, WatchSink } from '../registry/object-store.js';
+import type { ObjectFilter, Updated, UpdateOptions, WatchOptions, WatchSink } from '../registry/object-store.js';
+
+/** Placeholders need no conversion, and the store must not fail for one that the filter excludes. */
+function ofPlaceholders(filter: ObjectFilter | undefined): { filter?: ObjectFilter } {
+  return filter === undefined ? {} : { filter: (object) => object.problem === undefined || filter(object) };
+}
 
 export class ConvertingStore implements ObjectStore {
   readonly #store: ObjectStore;
@@ -47,7 +52,7 @@ export class ConvertingStore implements ObjectStore {
 
   /** Pages may have fewer objects than the limit: filters see the kind's own version, so they come last. */
   async list({ filter, ...options }: ListOptions): Promise<ObjectList> {
-    const { encoded, place } = await this.#store.list(options);
+    const { encoded, place } = await this.#store.list({ ...options, ...ofPlaceholders(filter) });
     const shown = await this.#showEncoded(encoded);
     if (filter === undefined) return new ObjectList(shown, place);
     const { remainingItemCount: _, ...rest } = place;
@@ -66,18 +71,21 @@ export class ConvertingStore implements ObjectStore {
       if (!ended && (shown === null || sink.event(shown))) watch.resume();
     };
     // The watch pauses at each event until it is converted.
-    const watch: StoreWatch = await this.#store.watch(options, {
-      event: (event) => {
-        last = last
-          .then(() => pass(event))
-          .catch((err: Error) => {
-            watch.stop();
-            end(err instanceof ApiError ? err : new ApiError(500, 'InternalError', err.message));
-          });
-        return false;
+    const watch: StoreWatch = await this.#store.watch(
+      { ...options, ...ofPlaceholders(filter) },
+      {
+        event: (event) => {
+          last = last
+            .then(() => pass(event))
+            .catch((err: Error) => {
+              watch.stop();
+              end(err instanceof ApiError ? err : new ApiError(500, 'InternalError', err.message));
+            });
+          return false;
+        },
+        end: (error) => void last.then(() => end(error)),
       },
-      end: (error) => void last.then(() => end(error)),
-    });
+    );
     return watch;
   }
 
@@ -106,7 +114,9 @@ export class ConvertingStore implements ObjectStore {
   }
 
   async #showEncoded(stored: readonly EncodedObject[]): Promise<EncodedObject[]> {
-    const foreign = stored.filter((object) => object.apiVersion !== this.#own && !this.#encoded.has(object));
+    const foreign = stored.filter(
+      (object) => object.apiVersion !== this.#own && object.problem === undefined && !this.#encoded.has(object),
+    );
     const converted = await this.#showAll(foreign.map(({ object }) => object));
     for (const [i, object] of foreign.entries()) {
       this.#encoded.set(object, EncodedObject.of(withResourceVersion(converted[i]!, object.revision)));

@@ -6,6 +6,8 @@ import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../../api/objec
 import { apiVersionOf } from '../../api/object.js';
 import { applyServerSide } from '../../api/patch/apply/server-side-apply.js';
 import { timeText } from '../../api/time-text.js';
+import { mustBeReadable } from '../../api/unreadable.js';
+import { attemptAll } from '../../util/attempt-all.js';
 import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import type {
   ListOptions,
@@ -223,13 +225,10 @@ export class GenericResource implements Resource {
     cause: DeletionCause = 'collection',
   ): Promise<ObjectList> {
     checkDeleteOptions(options);
-    const found = await this.list(list);
-    const left = found.items.values();
-    const worker = async () => {
-      for (const object of left) await this.#deleteIfThere(context, object, options, cause);
-    };
-    const results = await Promise.allSettled(Array.from({ length: DELETIONS }, worker));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    const found = await this.list({ ...list, placeholders: true });
+    const readable = found.encoded.filter(({ problem }) => problem === undefined);
+    await attemptAll(readable, ({ object }) => this.#deleteIfThere(context, object, options, cause), DELETIONS);
+    mustBeReadable(found.encoded);
     return found;
   }
 
@@ -239,10 +238,15 @@ export class GenericResource implements Resource {
     options: DeleteOptions,
     cause: DeletionCause,
   ): Promise<void> {
+    const { namespace = '', name = '', uid } = object.metadata;
     try {
-      await this.delete(context, object.metadata.namespace ?? '', object.metadata.name!, options, cause);
+      const preconditions = { ...given({ uid }), ...options.preconditions };
+      await this.delete(context, namespace, name, { ...options, preconditions }, cause);
     } catch (err) {
-      if (!(err instanceof ApiError && err.reason === 'NotFound')) throw err;
+      if (!(err instanceof ApiError && ['NotFound', 'Conflict'].includes(err.reason))) throw err;
+      const now = err.reason === 'Conflict' ? await this.#store.get(namespace, name).catch(() => null) : null;
+      // An object that has taken the name since the list is not a part of the collection.
+      if (now !== null && now.metadata.uid === uid) throw err;
     }
   }
 

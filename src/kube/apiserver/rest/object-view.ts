@@ -58,6 +58,7 @@ export class ObjectView {
 
   /** Converts an object without parsing it, if it needs no conversion. */
   encoded(stored: EncodedObject): EncodedObject {
+    if (stored.problem !== undefined) return stored;
     const { kind, setDefaults } = this.#kind;
     const hasDefaults = stored.isComplete || setDefaults === undefined;
     if (this.#isStored && hasDefaults && stored.kind === kind && stored.apiVersion === this.#apiVersion) return stored;

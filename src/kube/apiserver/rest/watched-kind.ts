@@ -1,9 +1,11 @@
 /**
  * All objects of one kind in memory, kept current by one watch. RBAC, admission and controllers read it instead of the
  * store. It lags by the watch's delay at most. After an interruption the watch starts again and differences are
- * reported as changes.
+ * reported as changes. An object that cannot be read counts as absent, so that it grants nothing. Readers for whom
+ * absence would allow more ask `mustBeReadable` first.
  */
 import type { KubeObject } from '../../api/object.js';
+import { problemOf, storageReadError } from '../../api/unreadable.js';
 import type { StoreEvent, StoreWatch } from '../registry/object-store.js';
 import type { Resource } from './resource.js';
 
@@ -14,6 +16,8 @@ export interface WatchedKindOptions {
   /** Pause before a failed watch is restarted, in ms. Default 200. */
   readonly retryMs?: number;
   readonly setTimer?: (run: () => void, ms: number) => () => void;
+  /** An object that cannot be read stays as it was last seen. */
+  readonly keepsUnreadable?: boolean;
 }
 
 function realTimer(run: () => void, ms: number): () => void {
@@ -27,6 +31,7 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
   readonly #options: Required<WatchedKindOptions>;
   readonly #listeners = new Set<ChangeListener<T>>();
   #objects = new Map<string, Map<string, T>>();
+  #placeholders = new Map<string, Map<string, T>>();
   /** Initial state while the watch still sends it. */
   #incoming: Map<string, Map<string, T>> | undefined;
   #synced = false;
@@ -39,7 +44,8 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
 
   constructor(resource: Resource<T>, options: WatchedKindOptions = {}) {
     this.resource = resource;
-    this.#options = { retryMs: options.retryMs ?? 200, setTimer: options.setTimer ?? realTimer };
+    const { retryMs = 200, setTimer = realTimer, keepsUnreadable = false } = options;
+    this.#options = { retryMs, setTimer, keepsUnreadable };
   }
 
   /** Starts the watch. Further calls have no effect. */
@@ -95,6 +101,19 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
     for (const objects of this.#objects.values()) yield* objects.values();
   }
 
+  isUnreadable(namespace: string, name: string): boolean {
+    return this.#placeholders.get(namespace)?.has(name) === true;
+  }
+
+  /** @throws ApiError 500 if an object cannot be read: of all, of one namespace, or the one with this name */
+  mustBeReadable(namespace?: string, name?: string): void {
+    for (const [within, placeholders] of this.#placeholders) {
+      if (namespace !== undefined && within !== namespace) continue;
+      const placeholder = name === undefined ? placeholders.values().next().value : placeholders.get(name);
+      if (placeholder !== undefined) throw storageReadError(problemOf(placeholder)!);
+    }
+  }
+
   /** Calls the listener for existing objects and each later change. @returns function that removes it */
   onChange(listener: ChangeListener<T>): () => void {
     this.#listeners.add(listener);
@@ -108,7 +127,7 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
     const mine = () => attempt === this.#attempt && this.#state === 'running';
     try {
       const watch = await this.resource.watch(
-        { namespace: '', sendInitialEvents: true, bookmarks: true },
+        { namespace: '', sendInitialEvents: true, bookmarks: true, placeholders: true },
         {
           event: (event) => {
             if (mine()) this.#apply(event);
@@ -146,13 +165,25 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
       put(this.#incoming, object, gone);
       return;
     }
-    const old = put(this.#objects, object, gone);
-    this.#notify(gone ? null : object, old);
+    const isPlaceholder = !gone && problemOf(object) !== undefined;
+    put(this.#placeholders, object, !isPlaceholder);
+    if (isPlaceholder && this.#options.keepsUnreadable) return;
+    const next = gone || isPlaceholder ? null : object;
+    const old = put(this.#objects, object, next === null);
+    if (next !== null || old !== null) this.#notify(next, old);
   }
 
   /** Replaces the whole state and reports the differences. */
   #replace(next: Map<string, Map<string, T>>): void {
     const before = this.#objects;
+    const placeholders = [...next.values()].flatMap((objects) => [...objects.values()].filter(problemOf));
+    this.#placeholders = new Map();
+    for (const placeholder of placeholders) {
+      const { namespace = '', name = '' } = placeholder.metadata;
+      const kept = this.#options.keepsUnreadable ? this.get(namespace, name) : undefined;
+      put(this.#placeholders, placeholder, false);
+      put(next, kept ?? placeholder, kept === undefined);
+    }
     this.#objects = next;
     this.#incoming = undefined;
     this.#synced = true;

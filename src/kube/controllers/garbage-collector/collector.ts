@@ -1,6 +1,7 @@
 import type { KubeObject, OwnerReference } from '../../api/object.js';
 import type { ControllerContext, EventRecorder, ResourceClient, WorkQueue } from '../../kit/api.js';
 import { orNull } from '../../kit/api-status-error.js';
+import { UNREADABLE_RECHECK_MS } from '../unreadable.js';
 import type { GraphNode, Identity } from './graph.js';
 import { blockingDependents, FOREGROUND, ORPHAN, OwnerGraph } from './graph.js';
 import { Monitors } from './monitors.js';
@@ -86,6 +87,8 @@ export class Collector {
     );
     remember(this.#orphaned, uid);
     const client = await this.#clientOf(node);
+    // An unreadable object may be a dependent, and would be deleted for its missing owner once it is readable.
+    if (this.monitors.lacksSome(node.namespace)) return this.#queue.addAfter(ORPHANING + uid, UNREADABLE_RECHECK_MS);
     await this.#dropFinalizer(client, node, ORPHAN);
   }
 

@@ -8,6 +8,7 @@ import { discoverResources } from '../../kit/discovery.js';
 import type { Source } from '../../kit/index.js';
 import { ListWatchInformer } from '../../kit/informer.js';
 import * as shared from '../../kit/resources.js';
+import { lacksSome } from '../unreadable.js';
 import type { OwnerGraph } from './graph.js';
 
 const REFRESH_MS = 30_000;
@@ -79,6 +80,11 @@ export class Monitors implements Source {
   /** Finds the resource for the kind of an owner reference, in any version of its group. */
   resourceOf(apiVersion: string, kind: string): ServedResource | undefined {
     return this.#byKind.get(`${parseApiVersion(apiVersion).group}/${kind}`);
+  }
+
+  /** Whether the graph lacks an object because the server cannot read it. @param namespace '' for all */
+  lacksSome(namespace: string): boolean {
+    return [...this.#monitors.values()].some(({ informer }) => lacksSome(informer, namespace));
   }
 
   /** Runs discovery now. */

@@ -153,6 +153,8 @@ export class Kubelet {
           delete: (pod) => this.#onGone(pod),
         }),
       );
+      // The leftovers may be the volumes of a pod that the server cannot read. The next start removes them otherwise.
+      if (pods.unreadable?.().length) return;
       this.runtime.keepOnly?.(new Set(this.#workers.keys())).catch((err: Error) => {
         this.#context.log.warn('cleaning up after earlier pods failed', { node: this.name, error: err.message });
       });

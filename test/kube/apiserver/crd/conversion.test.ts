@@ -119,6 +119,16 @@ test('a watch converts its events in order, and its filter sees the version of t
   seen.watch.stop();
 });
 
+test('an unreadable custom resource goes to no webhook, and fails only the lists that may contain it', async () => {
+  const { v1, beta } = open();
+  await v1.create(context, 'd', widget('v1', 'a', { size: 1 }));
+  await t.client.put(`${t.prefix}/${GROUP}/networks/d/damaged`, '{"secret":swordfish}');
+  const error = await refused(beta.list({ namespace: 'd' }));
+  expect(error.message).toMatch(/networks\/d\/damaged cannot be read: it is not valid JSON$/);
+  expect((await beta.list({ namespace: 'd', filter: ({ name }) => name === 'a' })).items).toHaveLength(1);
+  expect((await beta.list({ namespace: 'd', placeholders: true })).items).toHaveLength(2);
+});
+
 test.each<[string, (response: any) => object, string]>([
   ['refuses', () => ({ result: { status: 'Failure', message: 'no such size' } }), 'no such size'],
   ['loses objects', (r) => ({ ...r, convertedObjects: [] }), 'the response has 0 objects instead of 1'],
