@@ -10,9 +10,10 @@ export function startAllocationRepairs(options: RepairOptions, log: Logger): () 
   let running: Promise<void> = Promise.resolve();
   const pass = async (): Promise<void> => {
     try {
-      const { freed, recorded, doubled } = await repairAllocations(options);
+      const { freed, recorded, doubled, failures } = await repairAllocations(options);
       if (freed.length + recorded.length > 0) log.info('records of service addresses repaired', { freed, recorded });
       if (doubled.length > 0) log.warn('addresses or ports that two services have', { doubled });
+      if (failures.length > 0) log.warn('records of service addresses could not be repaired yet', { failures });
     } catch (error) {
       log.warn('service addresses could not be looked over; tried again later', { error: String(error) });
     }

@@ -10,6 +10,7 @@ import type { ObjectStore } from '../apiserver/registry/index.js';
 import type { Resources } from '../apiserver/rest/resource.js';
 import { serverContext } from '../apiserver/rest/server-user.js';
 import { DEFAULT_ACCOUNT, rootCaMap } from '../controllers/namespace-content.js';
+import { attemptAll } from '../util/attempt-all.js';
 import type { KubeClock } from '../util/clock.js';
 import { sleep } from '../util/clock.js';
 
@@ -41,10 +42,23 @@ const CRITICAL: Readonly<Record<string, string>> = {
   'system-node-critical': 'Used for system critical pods that must not be moved from their current node.',
 };
 
-/** Runs once, at the start of a server. The endpoints of the Service `kubernetes` then lead to this server. */
-export async function bootstrap(options: BootstrapOptions): Promise<void> {
-  await ensureNamespaces(options);
-  await Promise.all([
+/**
+ * Runs once, at the start of a server. The endpoints of the Service `kubernetes` then lead to this server.
+ * @param onFailure gets the error of each object that fails, while the others are still created
+ * @throws if no namespace can be read or created, as with the wrong encryption keys
+ */
+export async function bootstrap(options: BootstrapOptions, onFailure: (err: unknown) => void): Promise<void> {
+  const namespaces = ensureNamespaces(options);
+  await Promise.allSettled(namespaces);
+  await Promise.any(namespaces).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
+  for (const result of await Promise.allSettled([...namespaces, ...ensureOthers(options, 'replace')])) {
+    if (result.status === 'rejected') onFailure(result.reason);
+  }
+}
+
+/** @returns one promise for each built-in object that is no namespace */
+function ensureOthers(options: BootstrapOptions, ifPresent: IfPresent): Promise<void>[] {
+  return [
     ...Object.entries(PRIORITIES).map(([name, value]) =>
       ensure(options, 'scheduling.k8s.io', 'priorityclasses', {
         apiVersion: 'scheduling.k8s.io/v1',
@@ -57,8 +71,8 @@ export async function bootstrap(options: BootstrapOptions): Promise<void> {
     ensureServiceCidr(options),
     ensureAuthenticationConfig(options),
     ensureKubernetesService(options),
-    publishEndpoints(options, 'replace'),
-  ]);
+    ...publishEndpoints(options, ifPresent),
+  ];
 }
 
 /**
@@ -69,13 +83,6 @@ export async function bootstrap(options: BootstrapOptions): Promise<void> {
 export function startRestoring(options: BootstrapOptions, clock: KubeClock, log: Logger): () => void {
   const stopping = new AbortController();
   const { signal } = stopping;
-  const steps = [
-    ensureNamespaces,
-    ensureServiceCidr,
-    ensureAuthenticationConfig,
-    ensureKubernetesService,
-    () => publishEndpoints(options, 'keep'),
-  ];
   const warn = (err: unknown): void => {
     if (!signal.aborted) log.warn('built-in objects could not be restored; will try again', { error: messageOf(err) });
   };
@@ -83,7 +90,7 @@ export function startRestoring(options: BootstrapOptions, clock: KubeClock, log:
     await sleep(clock, RESTORE_MS, signal);
     while (!signal.aborted) {
       // A quota or webhook that rejects one object must not hold up the others.
-      const results = await Promise.allSettled(steps.map((step) => step(options)));
+      const results = await Promise.allSettled([...ensureNamespaces(options), ...ensureOthers(options, 'keep')]);
       const failed = results.find((result) => result.status === 'rejected');
       if (failed !== undefined) warn(failed.reason);
       await sleep(clock, RESTORE_MS, signal);
@@ -93,11 +100,9 @@ export function startRestoring(options: BootstrapOptions, clock: KubeClock, log:
   return () => stopping.abort();
 }
 
-async function ensureNamespaces(options: BootstrapOptions): Promise<void> {
-  await Promise.all(
-    NAMESPACES.map((name) =>
-      ensure(options, '', 'namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
-    ),
+function ensureNamespaces(options: BootstrapOptions): Promise<void>[] {
+  return NAMESPACES.map((name) =>
+    ensure(options, '', 'namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
   );
 }
 
@@ -123,11 +128,11 @@ export async function ensurePodNeeds(
     ['root-ca-certificate-publisher-controller', 'configmaps', rootCaMap(ca)],
     ['serviceaccount-controller', 'serviceaccounts', DEFAULT_ACCOUNT],
   ] as const;
-  for (const [controller, plural, object] of needs) {
-    if (!controllers.has(controller)) continue;
+  await attemptAll(needs, async ([controller, plural, object]) => {
+    if (!controllers.has(controller)) return;
     const into = (namespace: string) => structuredClone({ ...object, metadata: { ...object.metadata, namespace } });
-    await Promise.all(NAMESPACES.map((namespace) => ensure(options, '', plural, into(namespace))));
-  }
+    await attemptAll(NAMESPACES, (namespace) => ensure(options, '', plural, into(namespace)));
+  });
 }
 
 /** Tells servers behind the aggregation layer which client certificates to trust. */
@@ -169,10 +174,10 @@ async function ensureKubernetesService(options: BootstrapOptions): Promise<void>
 /** What becomes of endpoints that exist already. */
 type IfPresent = 'replace' | 'keep';
 
-async function publishEndpoints(options: BootstrapOptions, ifPresent: IfPresent): Promise<void> {
-  if (!options.publishesEndpoints) return;
+function publishEndpoints(options: BootstrapOptions, ifPresent: IfPresent): Promise<void>[] {
+  if (!options.publishesEndpoints) return [];
   const ports = [{ name: 'https', port: options.port, protocol: 'TCP' }];
-  await publish(options, ifPresent, '', 'endpoints', {
+  const endpoints = publish(options, ifPresent, '', 'endpoints', {
     apiVersion: 'v1',
     kind: 'Endpoints',
     metadata: {
@@ -182,7 +187,7 @@ async function publishEndpoints(options: BootstrapOptions, ifPresent: IfPresent)
     },
     subsets: [{ addresses: [{ ip: options.address }], ports }],
   });
-  await publish(options, ifPresent, 'discovery.k8s.io', 'endpointslices', {
+  const slice = publish(options, ifPresent, 'discovery.k8s.io', 'endpointslices', {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
     metadata: { name: 'kubernetes', namespace: 'default', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
@@ -190,6 +195,7 @@ async function publishEndpoints(options: BootstrapOptions, ifPresent: IfPresent)
     endpoints: [{ addresses: [options.address], conditions: { ready: true } }],
     ports,
   });
+  return [endpoints, slice];
 }
 
 /** Creates the object unless it exists. */

@@ -6,7 +6,7 @@ import { makeFolderDurably, writeDurably } from '../../base/util/files/durable-f
 import type { Logger } from '../../base/util/interfaces/log.js';
 import { given } from '../../base/util/objects/given.js';
 import type { KeelClient } from '../../client/index.js';
-import type { ApiError } from '../api/api-error.js';
+import { ApiError } from '../api/api-error.js';
 import {
   AdmissionChain,
   CachedReader,
@@ -283,7 +283,12 @@ export async function openAccess(options: KubeOptions, registry: Registry, site:
       notesPolicyTypes,
     }),
   );
-  const repairs = { allocators, ranges: serviceRanges(ranges), objects, now };
+  const repairs = {
+    allocators,
+    ranges: serviceRanges(ranges),
+    services: resources.of(kinds.findResource('', 'services')!),
+    now,
+  };
   return {
     ...{ kinds, resources, objects, cached, admission, rbac, authorizer, authentication, tokenKeys, issuer },
     ...{ agents, localAgents, own, dialer, addresses, repairs, webhooks },
@@ -382,10 +387,15 @@ export async function openApi(
     frontProxyCa: pki.frontProxyCa.cert,
     publishesEndpoints: options.publishesEndpoints ?? true,
   };
-  await bootstrap(builtIns);
+  // A webhook may reject a built-in object, or the object may be unreadable. Only a running server can help with that.
+  const warnOfObject = (err: unknown): void => {
+    if (!(err instanceof ApiError) || err.code >= 503) throw err;
+    log.warn('a built-in object could not be created or updated', { error: err.message });
+  };
+  await bootstrap(builtIns, warnOfObject);
   onClose(startAllocationRepairs(access.repairs, log));
   if (rbac !== null) {
-    await bootstrapRbac(kinds, resources);
+    await bootstrapRbac(kinds, resources).catch(warnOfObject);
     await rbac.start().whenSynced(SYNC_MS);
   }
   await definitions.start(SYNC_MS);

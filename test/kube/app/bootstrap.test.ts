@@ -34,7 +34,7 @@ async function serve(address: string): Promise<() => Promise<void>> {
     ...{ address, port: 6443, serviceIp: '10.96.0.1', serviceCidr: '10.96.0.0/16' },
     ...{ publishesEndpoints: true, clientCa: 'a', frontProxyCa: 'b' },
   };
-  await bootstrap(options);
+  await bootstrap(options, (err) => expect.unreachable(String(err)));
   onTestFinished(startRestoring(options, clock, nullLogger));
   return async () => {
     await clock.pass(10_000);

@@ -6,6 +6,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { ApiError } from '../../api/api-error.js';
 import type { ClusterRole, RoleBinding, Subject } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
+import { problemOf, storageReadError } from '../../api/unreadable.js';
+import { attemptAll } from '../../util/attempt-all.js';
 import type { Kinds } from '../kinds/kind.js';
 import type { Resource, Resources } from '../rest/resource.js';
 import { serverContext } from '../rest/server-user.js';
@@ -30,11 +32,12 @@ export async function bootstrapRbac(kinds: Kinds, resources: Resources): Promise
     ['rolebindings', bootstrapRoleBindings(), repairBinding],
   ];
   let written = 0;
-  for (const [plural, wanted, repair] of steps) {
+  const step = async ([plural, wanted, repair]: (typeof steps)[number]) => {
     const kind = kinds.findResource(RBAC_GROUP, plural);
     if (kind === undefined) throw new TypeError(`no kind ${plural}.${RBAC_GROUP}`);
     written += await reconcile(resources.of(kind), wanted, repair);
-  }
+  };
+  await attemptAll(steps, step, 1);
   return written;
 }
 
@@ -45,13 +48,13 @@ type Repair = (actual: KubeObject, wanted: KubeObject) => { object: KubeObject; 
 
 async function reconcile(resource: Resource, wanted: readonly KubeObject[], repair: Repair): Promise<number> {
   const key = ({ metadata }: KubeObject) => `${metadata.namespace ?? ''}/${metadata.name}`;
-  const { items } = await resource.list({ namespace: '' });
+  const { items } = await resource.list({ namespace: '', placeholders: true });
   const actual = new Map(items.map((object) => [key(object), object]));
   let written = 0;
   const one = async (object: KubeObject) => {
     if (await reconcileOne(resource, actual.get(key(object)), object, repair)) written++;
   };
-  for (let i = 0; i < wanted.length; i += AT_A_TIME) await Promise.all(wanted.slice(i, i + AT_A_TIME).map(one));
+  await attemptAll(wanted, one, AT_A_TIME);
   return written;
 }
 
@@ -68,11 +71,14 @@ async function reconcileOne(
       await resource.create(context, namespace, wanted);
       return true;
     }
+    if (problemOf(actual) !== undefined) throw storageReadError(problemOf(actual)!);
     if (actual.metadata.annotations?.[AUTOUPDATE] === 'false') return false;
     const repaired = repair(actual, wanted);
     if (repaired === null) return false;
     if (repaired.recreate === true) {
-      await resource.delete(context, namespace, name, {});
+      await resource.delete(context, namespace, name, {
+        preconditions: { resourceVersion: actual.metadata.resourceVersion! },
+      });
       await resource.create(context, namespace, repaired.object);
     } else {
       await resource.update(context, namespace, name, repaired.object, '');

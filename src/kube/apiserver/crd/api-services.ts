@@ -2,9 +2,12 @@
  * Keeps an APIService for each group version that this server serves, and finds those that delegate to other servers.
  */
 
+import { given } from '../../../base/util/objects/given.js';
 import { ApiError } from '../../api/api-error.js';
 import type { APIService, APIServiceCondition } from '../../api/api-types.js';
 import { conditionOf, hasCondition, withCondition } from '../../api/conditions.js';
+import { problemOf } from '../../api/unreadable.js';
+import { attemptAll } from '../../util/attempt-all.js';
 import { apiServiceKind } from '../kinds/apiregistration/api-service.js';
 import type { Kinds } from '../kinds/kind.js';
 import type { Resource, Resources } from '../rest/resource.js';
@@ -40,6 +43,9 @@ const PRIORITIES: Readonly<Record<string, number>> = {
   'storagemigration.k8s.io': 15800,
 };
 const CUSTOM_PRIORITY = { group: 1000, version: 100 };
+/** Pause before a round in which a write has failed is repeated, ms. */
+const RETRY_MS = 5000;
+const WRITES_AT_ONCE = 4;
 
 const LOCAL = {
   type: 'Available',
@@ -69,6 +75,8 @@ export interface RemoteService {
   /** PEM, or undefined for the system's own authorities. */
   readonly ca: Buffer | undefined;
   readonly available: boolean;
+  /** Version of the APIService that all this was read from. */
+  readonly resourceVersion: string;
 }
 
 export class ApiServices {
@@ -79,22 +87,31 @@ export class ApiServices {
   readonly #context = serverContext('kube-apiserver');
   #syncing: Promise<void> | undefined;
   #again = false;
+  #retry: NodeJS.Timeout | undefined;
+  #isStopped = false;
 
   constructor(options: ApiServicesOptions) {
     this.#options = options;
     this.#builtin = new Set(options.kinds.all().map((kind) => kind.group));
     this.#resource = options.resources.of(apiServiceKind);
-    this.services = new WatchedKind(this.#resource, options);
+    this.services = new WatchedKind(this.#resource, { ...options, keepsUnreadable: true });
   }
 
   /** Resolves when each served group version has an APIService. @param ms longest wait for the existing ones */
   async start(ms = 5000): Promise<void> {
     this.services.start();
     await this.services.whenSynced(ms);
+    // A late server may create or delete the APIService of a definition after this one has done the opposite.
+    this.services.onChange((service, old) => {
+      const isManaged = (one: APIService | null) => one?.metadata.labels?.[AUTOMANAGED] === 'true';
+      if (isManaged(service) !== isManaged(old)) void this.sync();
+    });
     await this.sync();
   }
 
   stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#retry);
     this.services.stop();
   }
 
@@ -125,53 +142,60 @@ export class ApiServices {
   /**
    * Records the result of a probe as the condition Available, if it changed. Reasons: ServiceNotFound,
    * ServicePortError, EndpointsNotFound, MissingEndpoints, FailedDiscoveryCheck, Simulated, Passed (`all checks passed`).
+   * @throws ApiError 409 if the APIService has changed since `remote` was read
    */
-  async setAvailable(name: string, available: boolean, reason: string, message: string): Promise<void> {
+  async setAvailable(remote: RemoteService, available: boolean, reason: string, message: string): Promise<void> {
     const condition = { type: 'Available', status: available ? 'True' : 'False', reason, message } as const;
-    await this.#setCondition(name, condition);
+    await this.#setCondition(remote, condition);
   }
 
   async #rounds(): Promise<void> {
     do {
       this.#again = false;
+      clearTimeout(this.#retry);
       try {
         await this.#round();
       } catch (error) {
-        this.#options.onError?.(error);
+        if (this.#isStopped) return;
+        this.#retry = setTimeout(() => void this.sync(), RETRY_MS).unref();
+        if (!(error instanceof ApiError && error.reason === 'Conflict')) this.#options.onError?.(error);
       }
-    } while (this.#again);
+    } while (this.#again && !this.#isStopped);
   }
 
   async #round(): Promise<void> {
     const wanted = this.#wanted();
-    for (const [name, service] of wanted) {
-      const there = this.services.get('', name);
-      if (there === undefined) await this.#create(name, service);
-      else if (there.spec.service === undefined && conditionOf(there, 'Available')?.reason !== LOCAL.reason) {
-        await this.#setCondition(name, LOCAL);
-      }
-    }
-    for (const service of [...this.services.list()]) {
-      const name = service.metadata.name!;
-      if (wanted.has(name) || service.metadata.labels?.[AUTOMANAGED] === undefined) continue;
-      if (await this.#isDefined(service)) continue;
-      await ignoring('NotFound', this.#resource.delete(this.#context, '', name, {}));
-    }
+    const managed = [...this.services.list()].filter(({ metadata }) => metadata.labels?.[AUTOMANAGED] !== undefined);
+    const names = new Set([...wanted.keys(), ...managed.map(({ metadata }) => metadata.name!)]);
+    await attemptAll([...names], (name) => this.#reconcile(name, wanted.get(name)), WRITES_AT_ONCE);
   }
 
-  /** Whether a stored definition has the group version. Another server may serve a definition before this one does. */
+  async #reconcile(name: string, wanted: APIService | undefined): Promise<void> {
+    if (this.services.isUnreadable('', name)) return;
+    const seen = this.services.get('', name);
+    if (wanted === undefined) return seen && this.#deleteUnlessDefined(seen);
+    const there = seen ?? (await ignoring('AlreadyExists', this.#resource.create(this.#context, '', wanted)))?.object;
+    if (there === undefined || there.spec.service !== undefined) return;
+    if (conditionOf(there, 'Available')?.reason !== LOCAL.reason) await this.#setCondition(there.metadata, LOCAL);
+  }
+
+  async #deleteUnlessDefined(service: APIService): Promise<void> {
+    const { name = '', uid, resourceVersion, labels } = service.metadata;
+    if (labels?.[AUTOMANAGED] === undefined || (await this.#isDefined(service))) return;
+    // A user may have replaced it, or taken it over by removing the label.
+    const preconditions = given({ uid, resourceVersion });
+    await ignoring('NotFound', this.#resource.delete(this.#context, '', name, { preconditions }));
+  }
+
+  /** Whether a stored definition may have the group version. Another server may serve a definition before this one does. */
   async #isDefined({ spec }: APIService): Promise<boolean> {
-    const { items } = await this.#options.resources.of(definitionKind).list({ namespace: '' });
+    const { items } = await this.#options.resources.of(definitionKind).list({ namespace: '', placeholders: true });
     return items.some(
       (definition) =>
-        definition.spec.group === spec.group &&
-        definition.spec.versions.some((version) => version.served && version.name === spec.version),
+        definition.metadata.name!.replace(/^[^.]*\./, '') === spec.group &&
+        (problemOf(definition) !== undefined ||
+          definition.spec.versions.some((version) => version.served && version.name === spec.version)),
     );
-  }
-
-  async #create(name: string, service: APIService): Promise<void> {
-    await ignoring('AlreadyExists', this.#resource.create(this.#context, '', service));
-    await this.#setCondition(name, LOCAL);
   }
 
   #wanted(): Map<string, APIService> {
@@ -196,8 +220,13 @@ export class ApiServices {
     return wanted;
   }
 
-  async #setCondition(name: string, condition: Omit<APIServiceCondition, 'lastTransitionTime'>): Promise<void> {
-    const change = ({ status }: APIService): void => {
+  /** @throws ApiError 409 if the APIService has another version by now */
+  async #setCondition(
+    { name = '', resourceVersion }: APIService['metadata'],
+    condition: Omit<APIServiceCondition, 'lastTransitionTime'>,
+  ): Promise<void> {
+    const change = ({ metadata, status }: APIService): void => {
+      metadata.resourceVersion = resourceVersion!;
       status.conditions = withCondition(status.conditions, condition, (this.#options.now ?? Date.now)());
     };
     await ignoring('NotFound', this.#resource.modify(this.#context, '', name, 'status', change));
@@ -223,13 +252,15 @@ function remoteOf(service: APIService): RemoteService | undefined {
     insecureSkipTLSVerify: spec.insecureSkipTLSVerify === true,
     ca: spec.caBundle ? Buffer.from(spec.caBundle, 'base64') : undefined,
     available: hasCondition(service, 'Available'),
+    resourceVersion: metadata.resourceVersion!,
   };
 }
 
-async function ignoring(reason: string, work: Promise<unknown>): Promise<void> {
+async function ignoring<T>(reason: string, work: Promise<T>): Promise<T | undefined> {
   try {
-    await work;
+    return await work;
   } catch (error) {
     if (!(error instanceof ApiError && error.reason === reason)) throw error;
+    return undefined;
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Controller of CustomResourceDefinitions: accepts their names, sets their conditions, serves their kinds, and deletes
- * their objects before a definition goes. Every server runs one, and all reach the same result.
+ * their objects before a definition goes. Every server runs one, and all reach the same result. A server's
+ * view may lag, so each write requires the version of the definition that it was decided on.
  */
 import { assert } from '../../../base/util/assert.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
@@ -26,9 +27,13 @@ import type { Definition, NewCondition } from './definition.js';
 import { approvalConditions } from './definition.js';
 import { definitionKind } from './definition-kind.js';
 import { decideNames, namesTakenByOthers } from './definition-names.js';
+import { sweep } from './definition-sweep.js';
 
 /** Interval at which a terminating definition checks for remaining objects, ms. */
 const TERMINATING_POLL_MS = 1000;
+/** Longest wait after a failure, ms. */
+const RETRY_MAX_MS = 15_000;
+const SWEEPS_AT_ONCE = 5;
 
 export interface DefinitionControllerOptions extends WatchedKindOptions {
   readonly log: Pick<Logger, 'warn'>;
@@ -63,7 +68,10 @@ export class DefinitionController {
   readonly #options: DefinitionControllerOptions;
   readonly #clock: KubeClock;
   readonly #resource: Resource<Definition>;
+  /** Has one worker, so that two definitions never get the same name. */
   readonly #queue: WorkQueue;
+  /** Terminating definitions. Their objects may be many, or wait for a webhook. */
+  readonly #sweeps: WorkQueue;
   readonly #webhooks: WebhookClient;
   readonly #served = new Map<string, Served>();
   /** The definition whose status is being written. Clients can read that status before the write has returned. */
@@ -77,10 +85,11 @@ export class DefinitionController {
     this.#options = options;
     this.#others = options.kinds.all();
     this.#resource = options.resources.of(definitionKind);
-    this.definitions = new WatchedKind(this.#resource, options);
+    this.definitions = new WatchedKind(this.#resource, { ...options, keepsUnreadable: true });
     this.#clock = options.clock ?? REAL_CLOCK;
     this.#webhooks = options.webhooks ?? new WebhookClient();
     this.#queue = new KeyQueue('customresourcedefinitions', this.#clock, options.log);
+    this.#sweeps = new KeyQueue('terminating customresourcedefinitions', this.#clock, options.log);
   }
 
   /** Resolves when the existing definitions are served. @param ms longest wait for their list */
@@ -91,17 +100,23 @@ export class DefinitionController {
       for (const name of this.#affected((object ?? old)!, object === null)) this.#queue.add(name);
     });
     this.#queue.run(1, (name) => this.#sync(name));
+    this.#sweeps.run(SWEEPS_AT_ONCE, (name) => this.#orRetry(this.#sweeps, name, this.#finalize(name)));
     return synced;
   }
 
   stop(): void {
     void this.#queue.shutDown();
+    void this.#sweeps.shutDown();
     this.definitions.stop();
     this.#webhooks.stop();
   }
 
-  /** Resolves when this server serves a definition that it has marked as established, and at once for any other name. */
+  /**
+   * Resolves when this server serves a definition that it has marked as established, and at once for any other name.
+   * @throws ApiError 500 if the definition cannot be read, since 404 would say that its objects are gone
+   */
   async whenServed(name: string): Promise<void> {
+    this.definitions.mustBeReadable('', name);
     if (this.#establishing?.name === name) await this.#establishing.done;
   }
 
@@ -114,30 +129,32 @@ export class DefinitionController {
     }
   }
 
-  async #sync(name: string): Promise<void> {
+  #sync(name: string): Promise<void> {
+    return this.#orRetry(this.#queue, name, this.#reconcile(name));
+  }
+
+  async #orRetry(queue: WorkQueue, name: string, work: Promise<void>): Promise<void> {
     try {
-      const again = await this.#reconcile(name);
-      if (again !== undefined) this.#queue.addAfter(name, again);
+      await work;
     } catch (error) {
-      // Conflicts are expected: the retry reads the definition again.
-      if (!(error instanceof ApiError && error.reason === 'Conflict')) {
-        this.#options.log.warn('definition not served yet', { name, error: String(error) });
+      // These two say that this server's view lags, and its watch will soon show the change.
+      if (!(error instanceof ApiError && ['Conflict', 'NotFound'].includes(error.reason))) {
+        this.#options.log.warn('definition could not be served or deleted yet', { name, error: String(error) });
       }
-      this.#queue.addRateLimited(name);
+      queue.addRateLimited(name);
+      queue.addAfter(name, RETRY_MAX_MS);
     }
   }
 
-  /** @returns ms until the next check, if one is needed */
-  async #reconcile(name: string): Promise<number | undefined> {
+  async #reconcile(name: string): Promise<void> {
     const definition = this.definitions.get('', name);
     // A definition may have been deleted and installed again since the last look, with another scope for example.
     if (this.#served.get(name)?.uid !== definition?.metadata.uid) await this.#unserve(name);
-    if (definition === undefined) return undefined;
+    if (definition === undefined) return;
     if (definition.metadata.deletionTimestamp !== undefined) return this.#terminate(definition);
     const established = this.#establish(definition);
     this.#establishing = { name, done: Promise.allSettled([established]) };
     await established;
-    return undefined;
   }
 
   async #establish(definition: Definition): Promise<void> {
@@ -164,7 +181,16 @@ export class DefinitionController {
     const wanted = { ...definition, status: { ...definition.status } };
     set(wanted);
     if (equalJson(wanted.status, definition.status)) return definition;
-    const { object } = await this.#resource.modify(CONTEXT, '', definition.metadata.name!, 'status', set);
+    return this.#change(definition, 'status', set);
+  }
+
+  /** @throws ApiError 409 if the store has another version of the definition, or another definition */
+  async #change(seen: Definition, subresource: string, change: (definition: Definition) => void): Promise<Definition> {
+    const { name = '', uid, resourceVersion } = seen.metadata;
+    const { object } = await this.#resource.modify(CONTEXT, '', name, subresource, (current) => {
+      change(current);
+      Object.assign(current.metadata, { uid, resourceVersion });
+    });
     return object;
   }
 
@@ -194,36 +220,28 @@ export class DefinitionController {
     await this.#options.close?.(served.dir);
   }
 
-  /** @returns ms until the next check, while objects with finalizers remain */
-  async #terminate(definition: Definition): Promise<number | undefined> {
-    if (!definition.metadata.finalizers?.includes(CLEANUP_FINALIZER)) return undefined;
-    const going = 'CustomResource deletion is in progress';
-    await this.#setStatus(definition, [
-      { type: 'Terminating', status: 'True', reason: 'InstanceDeletionInProgress', message: going },
-    ]);
+  #terminate(definition: Definition): void {
     // A definition that was never established has no objects, and its names may belong to another one.
-    if (hasCondition(definition, 'Established')) {
-      this.#serve(definition, true);
-      if (!(await this.#deleteObjects(definition))) return TERMINATING_POLL_MS;
-    }
-    try {
-      await this.#resource.modify(CONTEXT, '', definition.metadata.name!, '', ({ metadata }) => {
-        metadata.finalizers = metadata.finalizers?.filter((one) => one !== CLEANUP_FINALIZER) ?? [];
-      });
-    } catch (error) {
-      // Another server completed the deletion first.
-      if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;
-    }
-    return undefined;
+    if (hasCondition(definition, 'Established')) this.#serve(definition, true);
+    this.#sweeps.add(definition.metadata.name!);
   }
 
-  /** @returns whether no object is left */
-  async #deleteObjects(definition: Definition): Promise<boolean> {
-    const stored = definition.spec.versions.map((version) => ({ ...version, served: version.storage }));
-    const [kind] = customKinds({ ...definition, spec: { ...definition.spec, versions: stored } }, true, this.#webhooks);
-    const resource = this.#options.resources.of(kind!);
-    const everything = { namespace: '' };
-    await resource.deleteCollection(CONTEXT, {}, everything, 'admitted');
-    return (await resource.list(everything)).items.length === 0;
+  /** Deletes the objects of a terminating definition, and then its finalizer. */
+  async #finalize(name: string): Promise<void> {
+    const seen = this.definitions.get('', name);
+    if (seen?.metadata.deletionTimestamp === undefined || !seen.metadata.finalizers?.includes(CLEANUP_FINALIZER))
+      return;
+    const message = 'CustomResource deletion is in progress';
+    const inProgress = { type: 'Terminating', status: 'True', reason: 'InstanceDeletionInProgress', message } as const;
+    const definition = await this.#setStatus(seen, [inProgress]);
+    if (hasCondition(definition, 'Established')) {
+      // The sweep would otherwise open the prefix again, with a scope that the next definition may not have.
+      if (this.#served.get(name)?.uid !== definition.metadata.uid) return;
+      const isEmpty = await sweep(definition, this.#options.resources, this.#webhooks);
+      if (!isEmpty) return this.#sweeps.addAfter(name, TERMINATING_POLL_MS);
+    }
+    await this.#change(definition, '', ({ metadata }) => {
+      metadata.finalizers = metadata.finalizers?.filter((one) => one !== CLEANUP_FINALIZER) ?? [];
+    });
   }
 }

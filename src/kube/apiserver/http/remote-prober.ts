@@ -133,11 +133,17 @@ export class RemoteProber implements RemoteVersions {
       .some(({ group, version }) => !services.remote(group, version)?.available);
   }
 
-  /** @returns the reason of the server's condition */
+  /** @returns the reason of the server's condition, or FAILED_CHECK if that could not be written */
   async #probeService(remote: RemoteService): Promise<string> {
     const { available, reason, message, served } = await this.#probe(remote);
     if (this.#stopped) return reason;
-    await this.#options.services.setAvailable(remote.name, available, reason, message);
+    const isRecorded = await this.#options.services.setAvailable(remote, available, reason, message).then(
+      () => true,
+      (err) => {
+        if (!(err instanceof ApiError && err.reason === 'Conflict')) this.#options.onError?.(err);
+        return false;
+      },
+    );
     const old = this.#known.get(remote.name);
     const version: RemoteVersion = {
       group: remote.group,
@@ -145,10 +151,11 @@ export class RemoteProber implements RemoteVersions {
       stale: !available,
       ...(served ?? { resources: old?.resources ?? [] }),
     };
-    if (JSON.stringify(old) === JSON.stringify(version)) return reason;
-    this.#known.set(remote.name, version);
-    this.generation++;
-    return reason;
+    if (JSON.stringify(old) !== JSON.stringify(version)) {
+      this.#known.set(remote.name, version);
+      this.generation++;
+    }
+    return isRecorded ? reason : FAILED_CHECK;
   }
 
   async #probe(remote: RemoteService): Promise<Finding> {

@@ -332,6 +332,7 @@ describe('custom resources in a running server', () => {
       insecureSkipTLSVerify: false,
       ca: Buffer.from('x'),
       available: false,
+      resourceVersion: object.metadata.resourceVersion,
     });
     expect(services.remotes().length).toBe(1);
     expect(services.remote('', 'v1')).toBeUndefined();
@@ -340,14 +341,17 @@ describe('custom resources in a running server', () => {
       return makeTable(apiServiceKind, [found], {}, 'None', NOW).rows[0]!.cells;
     };
     expect(await row()).toEqual(['v1beta1.metrics.k8s.io', 'kube-system/metrics-server', 'Unknown', '0s']);
-    await services.setAvailable('v1beta1.metrics.k8s.io', false, 'MissingEndpoints', 'no endpoints');
+    const first = services.remotes()[0]!;
+    await services.setAvailable(first, false, 'MissingEndpoints', 'no endpoints');
     expect(await row()).toEqual([
       'v1beta1.metrics.k8s.io',
       'kube-system/metrics-server',
       'False (MissingEndpoints)',
       '0s',
     ]);
-    await services.setAvailable('v1beta1.metrics.k8s.io', true, 'Passed', 'all checks passed');
+    expect(await refusal(services.setAvailable(first, true, 'Passed', 'of an older version'))).toMatch(/^409/);
+    await poll(() => services.remotes()[0]!.resourceVersion !== first.resourceVersion);
+    await services.setAvailable(services.remotes()[0]!, true, 'Passed', 'all checks passed');
     expect(await row()).toEqual(['v1beta1.metrics.k8s.io', 'kube-system/metrics-server', 'True', '0s']);
     expect(
       await refusal(resources.of(apiServiceKind).create(context, '', { ...metrics, metadata: { name: 'x' } })),

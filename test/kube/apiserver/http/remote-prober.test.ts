@@ -14,7 +14,7 @@ function checksOfServer(downMs: number): boolean[] {
     services: {
       services: unchanging,
       remotes: () => [{ name: 'v1.example.com', group: 'example.com', version: 'v1', service }],
-      setAvailable: async (_name: string, isAvailable: boolean) => void results.push(isAvailable),
+      setAvailable: async (_remote: unknown, isAvailable: boolean) => void results.push(isAvailable),
     },
     addresses: { isSimulated: async () => Date.now() >= upAt || Promise.reject(new Error('ECONNREFUSED')) },
   } as unknown as ProberOptions);

@@ -8,7 +8,6 @@ import {
   serviceRanges,
   storedAllocators,
 } from '../../../../src/kube/apiserver/kinds/index.js';
-import { liveReader } from '../../../../src/kube/apiserver/rest/live-reader.js';
 import { openResources } from '../../../../src/kube/apiserver/rest/open-resources.js';
 import type { Resource, WriteContext } from '../../../../src/kube/apiserver/rest/resource.js';
 import { ALICE, refused } from '../../support/fake-cluster.js';
@@ -23,14 +22,12 @@ class ApiServer {
   readonly services: Resource;
   readonly #registry: TestRegistry;
   readonly #kinds;
-  readonly #reader: ReturnType<typeof liveReader>;
 
   constructor(endpoint: string, prefix: string) {
     this.#registry = new TestRegistry(endpoint, { prefix });
     this.#kinds = builtinKinds({ ...SMALL, allocators: storedAllocators(this.#registry.registry) });
     const admission = { admit: async () => {}, validate: async () => {} };
     const resources = openResources({ registry: this.#registry.registry, kinds: this.#kinds, admission });
-    this.#reader = liveReader(this.#kinds, resources);
     this.services = resources.of(this.#kinds.find('', 'v1', 'services')!);
   }
 
@@ -50,16 +47,26 @@ class ApiServer {
   async records(): Promise<string[]> {
     const { addresses, ports } = storedAllocators(this.#registry.registry);
     const all = [...(await addresses.list()), ...(await ports.list())];
-    return all.map(({ item, holder }) => `${item} ${holder.name}`);
+    return all.map(({ item, holder }) => `${item} ${holder?.name}`);
   }
 
-  repair(now: () => number) {
+  /** @param meanwhile runs after the repair has read the Services */
+  repair(now: () => number, meanwhile = async () => {}) {
     return repairAllocations({
       allocators: storedAllocators(this.#registry.registry),
       ranges: serviceRanges(SMALL),
-      objects: this.#reader,
+      services: { list: (options) => this.services.list(options).finally(meanwhile) },
       now,
     });
+  }
+
+  /** Writes a key below the prefix, past the server. */
+  async put(path: string, value: string): Promise<void> {
+    await this.#registry.client.put(`${this.#registry.prefix}/${path}`, value);
+  }
+
+  get allocators() {
+    return storedAllocators(this.#registry.registry);
   }
 
   stop(): Promise<void> {
@@ -212,13 +219,51 @@ describeBackends('cluster IPs and node ports', (backendKind) => {
       for (const port of free) if (await ports.claim(port, ghost)) break;
       await registry.stop();
       const kept = await one.records();
-      expect(await two.repair(Date.now)).toEqual({ freed: [], recorded: [], doubled: [] });
+      expect(await two.repair(Date.now)).toEqual({ freed: [], recorded: [], doubled: [], failures: [] });
       expect(await one.records()).toEqual(kept);
       const report = await two.repair(LATER);
       expect(report.freed).toHaveLength(2);
       expect(report.freed[0]).toBe(haunted);
       expect((await one.records()).filter((line) => line.endsWith('ghost'))).toEqual([]);
       expect(await one.records()).toHaveLength(2);
+    });
+
+    const GHOST = { namespace: 'd', name: 'ghost', uid: '' };
+
+    test('leaves the addresses of other controllers alone, and so does the deletion of a Service', async () => {
+      await one.create('edge', { 'spec.clusterIP': '10.9.8.3', 'spec.type': 'NodePort' });
+      const parentRef = { group: 'gateway.networking.k8s.io', resource: 'gateways', namespace: 'd', name: 'edge' };
+      for (const [name, labels] of [
+        ['10.9.8.3', {}],
+        ['192.0.2.1', { 'ipaddress.kubernetes.io/managed-by': 'example.com' }],
+      ] as const) {
+        const metadata = { name, labels, uid: name, creationTimestamp: '2020-01-01T00:00:00Z' };
+        await one.put(`ipaddresses/${name}`, JSON.stringify({ kind: 'IPAddress', metadata, spec: { parentRef } }));
+      }
+      await one.delete('edge');
+      expect((await two.repair(LATER)).freed).toEqual([]);
+      expect(await one.records()).toEqual(['10.9.8.3 undefined', '192.0.2.1 undefined']);
+    });
+
+    test('keeps a record that was made again since it was read, and goes on after one that is gone', async () => {
+      const { addresses } = one.allocators;
+      for (const ip of ['10.9.8.1', '10.9.8.2', '10.9.8.3']) await addresses.claim(ip, GHOST);
+      const report = await two.repair(LATER, async () => {
+        for (const ip of ['10.9.8.1', '10.9.8.2']) await addresses.release(ip, GHOST);
+        await one.create('ghost', { 'spec.clusterIP': '10.9.8.1' });
+      });
+      expect(report).toMatchObject({ freed: ['10.9.8.3'], failures: [] });
+      expect(await one.records()).toEqual(['10.9.8.1 ghost']);
+    });
+
+    test('keeps the records of an unreadable Service, and goes on after an unreadable record', async () => {
+      await one.create('a', { 'spec.clusterIP': '10.9.8.1' });
+      for (const ip of ['10.9.8.2', '10.9.8.3', '10.9.8.4']) await one.allocators.addresses.claim(ip, GHOST);
+      await one.put('services/specs/d/a', 'damaged');
+      await one.put('ipaddresses/10.9.8.2', 'damaged');
+      const report = await two.repair(LATER, () => one.put('ipaddresses/10.9.8.3', 'damaged'));
+      expect(report).toMatchObject({ freed: ['10.9.8.4'], failures: [expect.stringContaining('10.9.8.3')] });
+      expect(await one.records()).toContain('10.9.8.1 a');
     });
 
     test('records missing allocations, and reports duplicates', async () => {
@@ -230,7 +275,12 @@ describeBackends('cluster IPs and node ports', (backendKind) => {
       expect(await one.records()).toHaveLength(1);
       await addresses.release(made.spec.clusterIP, holder);
       expect(await one.records()).toEqual([]);
-      expect(await two.repair(LATER)).toEqual({ freed: [], recorded: [made.spec.clusterIP], doubled: [] });
+      expect(await two.repair(LATER)).toEqual({
+        freed: [],
+        recorded: [made.spec.clusterIP],
+        doubled: [],
+        failures: [],
+      });
       expect(await one.records()).toEqual([`${made.spec.clusterIP} a`]);
       await addresses.release(made.spec.clusterIP, holder);
       await two.create('b', { 'spec.clusterIP': made.spec.clusterIP });

@@ -3,7 +3,7 @@
  * atomic create, so that no two Services get the same one, even from different API servers.
  */
 import { ApiError } from '../../../../api/api-error.js';
-import type { IPAddress } from '../../../../api/api-types.js';
+import type { ParentReference } from '../../../../api/api-types.js';
 import type { KubeObject } from '../../../../api/object.js';
 import { timeText } from '../../../../api/time-text.js';
 import type { ObjectStore, Registry } from '../../../registry/object-store.js';
@@ -18,9 +18,13 @@ export interface Holder {
 export interface Allocation {
   /** `10.96.0.1`, `30080` */
   readonly item: string;
-  readonly holder: Holder;
+  /** Null if the record is for something else than a Service, or cannot be read. */
+  readonly holder: Holder | null;
+  /** Whether the API servers manage the record. Other controllers and administrators create IPAddresses too. */
+  readonly isOurs: boolean;
   /** RFC 3339. */
   readonly since: string;
+  readonly resourceVersion: string;
 }
 
 /** Range of addresses or ports that only one Service each can hold. */
@@ -32,20 +36,37 @@ export interface Allocator {
   claim(item: string, holder: Holder, dryRun?: boolean): Promise<boolean>;
   /** Has no effect if another Service holds the item. */
   release(item: string, holder: Holder): Promise<void>;
+  /** Removes a listed record. @returns false if it has been changed, replaced or removed since */
+  remove(record: Allocation): Promise<boolean>;
   list(): Promise<Allocation[]>;
 }
 
 const UID_ANNOTATION = 'keel/service-uid';
+const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
+const MANAGER = 'ipallocator.k8s.io';
 
 /** @param now ms since the epoch */
 function storedAllocator(store: ObjectStore, apiVersion: string, kind: string, now: () => number): Allocator {
+  async function removeIf(item: string, holds: (record: KubeObject) => boolean): Promise<boolean> {
+    let isMeant = false;
+    try {
+      await store.update('', item, (current) => {
+        isMeant = holds(current!);
+        return isMeant ? { remove: true } : { unchanged: true };
+      });
+      return isMeant;
+    } catch (error) {
+      if (error instanceof ApiError && error.reason === 'NotFound') return false;
+      throw error;
+    }
+  }
   return {
     async claim(item, { namespace, name, uid }, dryRun = false) {
       const metadata = {
         name: item,
         uid: globalThis.crypto.randomUUID(),
         creationTimestamp: timeText(now()),
-        labels: { 'ipaddress.kubernetes.io/managed-by': 'ipallocator.k8s.io' },
+        labels: { [MANAGED_BY]: MANAGER },
         annotations: { [UID_ANNOTATION]: uid },
       };
       const spec = { parentRef: { resource: 'services', namespace, name } };
@@ -58,30 +79,30 @@ function storedAllocator(store: ObjectStore, apiVersion: string, kind: string, n
       }
     },
     async release(item, holder) {
-      const change = (current: KubeObject | null) => {
-        const isHeld = current !== null && sameHolder(holderIn(current as IPAddress), holder);
-        return isHeld ? { remove: true as const } : { unchanged: true as const };
-      };
-      await store.update('', item, change, { allowMissing: true });
+      await removeIf(item, (record) => sameHolder(holderIn(record), holder));
     },
+    remove: ({ item, resourceVersion }) =>
+      removeIf(item, ({ metadata }) => metadata.resourceVersion === resourceVersion),
     async list() {
-      const { items } = await store.list({ namespace: '' });
-      return items.map((object) => ({
-        item: object.metadata.name ?? '',
-        holder: holderIn(object as IPAddress),
-        since: object.metadata.creationTimestamp ?? '',
-      }));
+      const { items } = await store.list({ namespace: '', placeholders: true });
+      return items.map((record) => {
+        const { name = '', labels, creationTimestamp, resourceVersion = '' } = record.metadata;
+        const isOurs = labels?.[MANAGED_BY] === MANAGER;
+        return { item: name, holder: holderIn(record), isOurs, since: creationTimestamp ?? '', resourceVersion };
+      });
     },
   };
 }
 
-function holderIn({ metadata, spec }: IPAddress): Holder {
-  const { namespace = '', name = '' } = spec.parentRef ?? {};
+function holderIn({ metadata, spec }: KubeObject): Holder | null {
+  const { group = '', resource, namespace = '', name = '' }: Partial<ParentReference> = spec?.parentRef ?? {};
+  if (group !== '' || resource !== 'services') return null;
   return { namespace, name, uid: metadata.annotations?.[UID_ANNOTATION] ?? '' };
 }
 
 /** Whether both are the same Service. Records of other writers have no uid and are compared by name. */
-export function sameHolder(a: Holder, b: Holder): boolean {
+export function sameHolder(a: Holder | null, b: Holder): boolean {
+  if (a === null) return false;
   return a.namespace === b.namespace && a.name === b.name && (a.uid === b.uid || a.uid === '' || b.uid === '');
 }
 

@@ -5,6 +5,7 @@ import { internalError } from '../../../../api/api-error.js';
 import type { Service } from '../../../../api/api-types.js';
 import type { FieldError } from '../../../../api/field-error.js';
 import { invalid, invalidObject } from '../../../../api/field-error.js';
+import { attemptAll } from '../../../../util/attempt-all.js';
 import { errorsOf } from '../../field.js';
 import type { IpRange } from '../../ip.js';
 import { ipv4ToNumber, numberToIpv4 } from '../../ip.js';
@@ -108,7 +109,7 @@ class Claims {
   }
 
   async undo(): Promise<void> {
-    for (const release of this.#done.reverse()) await release();
+    await attemptAll(this.#done.reverse(), (release) => release(), 1);
   }
 }
 
@@ -152,8 +153,11 @@ export class ServiceAllocation implements KindHooks<Service> {
 
   async #release(service: Service, addresses: readonly string[], ports: readonly number[]): Promise<void> {
     const holder = holderOf(service);
-    for (const ip of addresses) await this.#allocators.addresses.release(ip, holder);
-    for (const port of ports) await this.#allocators.ports.release(String(port), holder);
+    const releases = [
+      ...addresses.map((ip) => () => this.#allocators.addresses.release(ip, holder)),
+      ...ports.map((port) => () => this.#allocators.ports.release(String(port), holder)),
+    ];
+    await attemptAll(releases, (release) => release(), 1);
   }
 
   async #allocate(service: Service, old: Service | null, dryRun: boolean): Promise<Undo | undefined> {
