@@ -71,7 +71,7 @@ describe('an encrypted resource', () => {
       ['{', IDENTITY, gcm(key('c'))],
     ] as const) {
       const server = maps(...providers);
-      await RecordedWatch.start(server);
+      await RecordedWatch.start(server, { name: 'moving' });
       const first = await server.update('d', 'moving', (object) => ({ object: object! }));
       expect((await stored(pathOf('moving'))).slice(0, start.length)).toBe(start);
       expect(await server.update('d', 'moving', (object) => ({ object: object! }))).toEqual(first);
