@@ -9,13 +9,19 @@ export interface GuardedWrite {
   readonly op: Op;
 }
 
-/** Writes all keys in one transaction. @returns its revision, or null if a key has changed and nothing was written */
+/**
+ * Writes all keys in one transaction.
+ * @param after writes that were sent before, and whose keys must have changed by now
+ * @returns its revision, or null if a guard has failed and nothing was written
+ */
 export async function writeIfUnchanged(
   client: KeelClient,
   writes: readonly GuardedWrite[],
   options: CallOptions = {},
+  after: readonly Omit<GuardedWrite, 'op'>[] = [],
 ): Promise<number | null> {
   const compare = writes.map(({ key, modRevision }) => Compare.modRevision(key, '=', modRevision));
+  for (const { key, modRevision } of after) compare.push(Compare.modRevision(key, '!=', modRevision));
   const { succeeded, header } = await client.txn({ compare, success: writes.map(({ op }) => op) }, options);
   return succeeded ? header.revision : null;
 }

@@ -58,11 +58,11 @@ export async function markDeletedInFile(past: Past, plan: Plan, revisions: Revis
 
 function noteDelete(plan: Plan, key: string): void {
   const step = plan.step(key);
-  if (step?.action === 'create') plan.leaveAlone(step, 'conflict');
+  if (step?.action === 'create' && !step.isWritten) plan.leaveAlone(step, 'conflict');
 }
 
 async function* keysToCreate(plan: Plan): AsyncGenerator<string> {
-  for await (const { key, action } of plan.steps(plan.journal.nextKey)) if (action === 'create') yield key;
+  for await (const { key, action } of plan.unwritten()) if (action === 'create') yield key;
 }
 
 /** Covers sorted keys with at most `countMax` ranges. Neighbours with the longest common prefix are joined first. */

@@ -3,15 +3,20 @@ import { chmodSync, existsSync, readdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { syncFolderLater } from '../../base/env/disk/open-folder.js';
 import { renameDurably } from '../../base/util/files/durable-file.js';
+import type { KeyValue } from '../../base/wire/index.js';
 import { EMPTY } from '../../base/wire/index.js';
+import { Op } from '../../client/index.js';
+import type { GuardedWrite } from '../keys/guard.js';
 import type { KeyRange } from '../keys/ranges.js';
 import { PROGRAM } from '../terminal/about.js';
 import { Exit, Fail } from '../terminal/fail.js';
 import { SortedStore } from './sources/sorted-store.js';
 
 const WRITES = ['create', 'overwrite', 'delete'] as const;
+/** The reasons for leaving a key alone that make the undo fail. */
+export const FAILURES = ['conflict', 'oversized', 'terminating', 'orphaned'] as const;
 /** The writes, and then the reasons for which a key is left alone. */
-export const ACTIONS = [...WRITES, 'conflict', 'oversized', 'leased', 'newer', 'skipped', 'unchanged'] as const;
+export const ACTIONS = [...WRITES, ...FAILURES, 'leased', 'newer', 'skipped', 'unchanged'] as const;
 export type Action = (typeof ACTIONS)[number];
 
 const CONTINUE = `${PROGRAM} undo --continue`;
@@ -22,7 +27,13 @@ export interface Step {
   readonly action: Action;
   /** The guard of a write: the key's mod revision when the plan was made, or 0 if it did not exist. */
   readonly modRevision: number;
+  /** Only a Kubernetes object has this: the revision that had created it. */
+  readonly createRevision?: number;
+  /** Whether the step was written ahead of `Journal.nextKey`. */
+  readonly isWritten?: boolean;
 }
+
+export type Write = Step & { readonly value: Buffer };
 
 /** What a plan is about. */
 export interface Subject {
@@ -35,13 +46,16 @@ export interface Subject {
   readonly revision: number;
 }
 
-/** How far the writes have come. They go in the order of the keys. */
+/** How far the writes have come. They go in the order of the keys, after those of Kubernetes objects. */
 export interface Journal {
   readonly counts: Record<Action, number>;
   /** The steps before this key are settled. */
   nextKey: string;
   /** Last key of a transaction that was sent and whose outcome is unknown, or null. */
   sentKey: string | null;
+  hasObjects?: boolean;
+  /** Whether Kubernetes objects were sent whose transactions got no response. */
+  hasUnknownOutcomes?: boolean | undefined;
   written: number;
   transactions: number;
   /** Revision of the last transaction, or 0 if it is not known. */
@@ -137,6 +151,7 @@ export class Plan {
   /** Adds or replaces the step of a key. */
   async add(step: Step, value: Buffer | undefined): Promise<void> {
     this.#setStep(step);
+    if (isWrite(step) && step.createRevision !== undefined) this.journal.hasObjects = true;
     if (isWrite(step) && value !== undefined) this.#store.set('values', step.key, value);
     await this.maybeSave();
   }
@@ -146,11 +161,26 @@ export class Plan {
     this.#setStep({ ...step, action });
   }
 
-  #setStep({ key, action, modRevision }: Step): void {
+  /** Notes a transaction that was written out of the order of the keys. @param revision 0 if it is not known */
+  noteWritten(steps: readonly Step[], revision: number): void {
+    for (const step of steps) this.#setStep({ ...step, isWritten: true });
+    this.journal.written += steps.length;
+    this.journal.transactions++;
+    this.journal.lastRevision = Math.max(this.journal.lastRevision, revision);
+  }
+
+  /** Whether a part of the plan is written, or may be. */
+  get isBegun(): boolean {
+    const { written, sentKey, hasUnknownOutcomes = false } = this.journal;
+    return written > 0 || sentKey !== null || hasUnknownOutcomes;
+  }
+
+  #setStep({ key, action, modRevision, createRevision, isWritten }: Step): void {
     const replaced = this.step(key);
     if (replaced !== undefined) this.journal.counts[replaced.action]--;
     this.journal.counts[action]++;
-    this.#store.set('steps', key, Buffer.from(`${action} ${modRevision}`));
+    const row = [action, modRevision, createRevision, isWritten ? 'written' : ''].join(' ').trimEnd();
+    this.#store.set('steps', key, Buffer.from(row));
   }
 
   step(key: string): Step | undefined {
@@ -162,6 +192,16 @@ export class Plan {
     for await (const [key, row] of this.#store.rows('steps', from)) yield stepOf(key, row);
   }
 
+  /** Yields the writes that are still to be made, in the order of their keys. */
+  async *unwritten(): AsyncGenerator<Step> {
+    for await (const step of this.steps(this.journal.nextKey)) if (isWrite(step) && !step.isWritten) yield step;
+  }
+
+  isUnwritten(key: string): boolean {
+    const step = key < this.journal.nextKey ? undefined : this.step(key);
+    return step !== undefined && isWrite(step) && !step.isWritten;
+  }
+
   value({ key, action }: Step): Buffer {
     const value = action === 'delete' ? EMPTY : this.#store.get('values', key);
     if (value === undefined) throw new Fail(Exit.ERROR, 'the plan is damaged: a value is missing');
@@ -169,8 +209,7 @@ export class Plan {
   }
 
   async hasUnwrittenValues(): Promise<boolean> {
-    for await (const { action } of this.steps(this.journal.nextKey))
-      if (action === 'create' || action === 'overwrite') return true;
+    for await (const { action } of this.unwritten()) if (action !== 'delete') return true;
     return false;
   }
 
@@ -253,11 +292,21 @@ function noPlanIn(dir: string): Fail {
   return new Fail(Exit.ERROR, `${dir} has no unfinished undo of this cluster${others.join('')}`);
 }
 
-export function isWrite({ action }: Step): boolean {
+export function guarded({ key: name, action, modRevision, value }: Write): GuardedWrite {
+  const key = Buffer.from(name, 'latin1');
+  return { key, modRevision, op: action === 'delete' ? Op.delete(key) : Op.put(key, value) };
+}
+
+export function isFulfilled({ action, value }: Write, current: KeyValue | undefined): boolean {
+  return action === 'delete' ? current === undefined : current?.lease === 0n && current.value.equals(value);
+}
+
+function isWrite({ action }: Step): boolean {
   return (WRITES as readonly Action[]).includes(action);
 }
 
 function stepOf(key: string, row: Buffer): Step {
-  const [action, modRevision] = row.toString().split(' ');
-  return { key, action: action as Action, modRevision: Number(modRevision) };
+  const [action, modRevision, created, written] = row.toString().split(' ');
+  const step = { key, action: action as Action, modRevision: Number(modRevision) };
+  return created === undefined ? step : { ...step, createRevision: Number(created), isWritten: written !== undefined };
 }

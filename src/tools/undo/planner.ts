@@ -1,5 +1,6 @@
 /** Decides what an undo does with each key. Nothing here writes to the cluster. */
 import type { KeyValue } from '../../base/wire/index.js';
+import { isObject } from './objects/stored-object.js';
 import type { Action, Step } from './plan.js';
 import type { Revisions } from './selection.js';
 import type { Live } from './sources/live.js';
@@ -66,7 +67,10 @@ function planned(
     if (old === undefined) return objection ?? 'delete';
     return current === undefined ? 'create' : 'overwrite';
   };
-  return [{ key, action: action(), modRevision: current?.modRevision ?? 0 }, old?.value];
+  const step = { key, action: action(), modRevision: current?.modRevision ?? 0 };
+  const subject = step.action === 'unchanged' ? undefined : (old ?? current);
+  const isKubernetes = subject !== undefined && isObject(key, subject.value);
+  return [isKubernetes ? { ...step, createRevision: subject.createRevision } : step, old?.value];
 }
 
 /**
@@ -90,7 +94,7 @@ async function* changed(candidates: AsyncIterable<Pair>): AsyncGenerator<Pair> {
   for await (const pair of candidates) if (pair.before?.modRevision !== pair.after?.modRevision) yield pair;
 }
 
-async function* inBatches<T>(items: AsyncIterable<T>): AsyncGenerator<T[]> {
+export async function* inBatches<T>(items: AsyncIterable<T>): AsyncGenerator<T[]> {
   let batch: T[] = [];
   for await (const item of items) {
     if (batch.push(item) < BATCH_KEYS) continue;

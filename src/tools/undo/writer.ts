@@ -1,13 +1,12 @@
-import type { KeyValue } from '../../base/wire/index.js';
-import { KeelError, Op } from '../../client/index.js';
-import type { GuardedWrite } from '../keys/guard.js';
+import { KeelError } from '../../client/index.js';
 import { outcomesOf, writeIfUnchanged } from '../keys/guard.js';
 import { ZERO } from '../keys/ranges.js';
 import { backOff, hasCode } from '../keys/retry.js';
 import type { TxnLimits } from '../keys/txn-limits.js';
 import { isFull, isTooLarge, limitsAfter, sizeOf } from '../keys/txn-limits.js';
-import type { Plan, Step } from './plan.js';
-import { isWrite } from './plan.js';
+import type { ObjectWriter } from './objects/object-writer.js';
+import type { Plan, Write } from './plan.js';
+import { guarded, isFulfilled } from './plan.js';
 import type { Live } from './sources/live.js';
 
 export interface WriterEvents {
@@ -16,30 +15,37 @@ export interface WriterEvents {
   onSplit(reason: KeelError): void;
 }
 
-type Write = Step & { readonly value: Buffer };
-
 /** Carries out a plan in transactions. A key is written with the guard of the plan or not at all, however often it is tried. */
 export class PlanWriter {
   readonly #live: Live;
   readonly #plan: Plan;
+  readonly #objects: ObjectWriter | null;
   readonly #events: WriterEvents;
   #limits: TxnLimits;
 
-  constructor(live: Live, plan: Plan, limits: TxnLimits, events: WriterEvents) {
+  /** @param objects null if the plan has no Kubernetes objects */
+  constructor(live: Live, plan: Plan, objects: ObjectWriter | null, limits: TxnLimits, events: WriterEvents) {
     this.#live = live;
     this.#plan = plan;
+    this.#objects = objects;
     this.#limits = limits;
     this.#events = events;
   }
 
-  /** Whether the whole plan fits into one transaction. */
+  /** Whether the whole plan is one transaction. Several objects share one only if no order is known to be safe for them. */
   async isAtomic(): Promise<boolean> {
+    const counts = this.#objects?.counts;
+    if (counts !== undefined && counts.all > 1 && counts.unreadable === 0) return false;
     return (await this.#nextBatch()).length === this.#plan.writes;
   }
 
   async run(): Promise<void> {
     const plan = this.#plan;
     for (let attempt = 0; ; ) {
+      if (this.#objects !== null && plan.journal.sentKey === null) {
+        if (await this.isAtomic()) await this.#objects.sift();
+        else await this.#objects.write(() => this.#events.onProgress());
+      }
       const batch = await this.#nextBatch();
       if (batch.length === 0 && plan.journal.sentKey === null) return plan.save();
       if (batch.length < plan.writes) await plan.keep();
@@ -63,11 +69,10 @@ export class PlanWriter {
 
   /** Returns the writes whose outcome is unknown if there are any, and otherwise those of the next transaction. */
   async #nextBatch(): Promise<Write[]> {
-    const { nextKey, sentKey } = this.#plan.journal;
+    const { sentKey } = this.#plan.journal;
     const batch: Write[] = [];
     let bytes = 0;
-    for await (const step of this.#plan.steps(nextKey)) {
-      if (!isWrite(step)) continue;
+    for await (const step of this.#plan.unwritten()) {
       const write = { ...step, value: this.#plan.value(step) };
       bytes += sizeOf(write);
       if (sentKey === null ? isFull(batch.length, bytes, this.#limits) : step.key > sentKey) break;
@@ -122,13 +127,4 @@ export class PlanWriter {
     if (!plan.isKept) this.#events.onSplit(refusal);
     this.#limits = limitsAfter(refusal, batch, this.#limits);
   }
-}
-
-function guarded({ key: name, action, modRevision, value }: Write): GuardedWrite {
-  const key = Buffer.from(name, 'latin1');
-  return { key, modRevision, op: action === 'delete' ? Op.delete(key) : Op.put(key, value) };
-}
-
-function isFulfilled({ action, value }: Write, current: KeyValue | undefined): boolean {
-  return action === 'delete' ? current === undefined : current?.lease === 0n && current.value.equals(value);
 }

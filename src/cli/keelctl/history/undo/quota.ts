@@ -4,7 +4,6 @@ import { memberQuota } from '../../../../tools/members/member-metrics.js';
 import { PROGRAM } from '../../../../tools/terminal/about.js';
 import { formatBytes } from '../../../../tools/terminal/format-bytes.js';
 import type { Plan } from '../../../../tools/undo/plan.js';
-import { isWrite } from '../../../../tools/undo/plan.js';
 import type { Live } from '../../../../tools/undo/sources/live.js';
 import type { Context } from '../../../common/context.js';
 import { readsFile } from '../choose-source.js';
@@ -25,8 +24,7 @@ export async function quotaWarning(context: Context, live: Live, plan: Plan): Pr
   const told = await memberQuota(status, context.endpoints[0]!, context.clientOptions().tls);
   const quota = told ?? DEFAULT_QUOTA_BYTES;
   let needed = 0;
-  for await (const step of plan.steps(plan.journal.nextKey))
-    if (isWrite(step)) needed += storedBytes(step.key.length + plan.value(step).length);
+  for await (const step of plan.unwritten()) needed += storedBytes(step.key.length + plan.value(step).length);
   // Writes reuse free pages, but the quota is checked against the size of the whole file.
   const fits = dbSizeInUse + needed < SAFE_SHARE * quota && dbSize + Math.min(needed, (1 - SAFE_SHARE) * quota) < quota;
   if (fits) return null;

@@ -1,7 +1,7 @@
 import { shellWord } from '../../../../base/util/text/shell-word.js';
 import { PROGRAM } from '../../../../tools/terminal/about.js';
 import type { Action, Plan } from '../../../../tools/undo/plan.js';
-import { ACTIONS } from '../../../../tools/undo/plan.js';
+import { ACTIONS, FAILURES } from '../../../../tools/undo/plan.js';
 import type { Context } from '../../../common/context.js';
 import { shownName } from '../../../common/printers/columns.js';
 import { wantsJson } from '../arguments.js';
@@ -10,15 +10,15 @@ import { base64, keyCount, printJson } from '../output.js';
 /** Without --verbose, a plan lists so many keys of each action. */
 const LISTED_KEYS_MAX = 20;
 
-/** The actions that set the exit status. */
-const FAILURES: readonly Action[] = ['conflict', 'oversized'];
-
 const SUMMARIES: Readonly<Record<Action, string>> = {
   create: 'to create',
   overwrite: 'to overwrite',
   delete: 'to delete',
   conflict: 'left alone because of a conflict with a later change',
   oversized: 'left alone because the value and its guard exceed the size of a request',
+  terminating: 'left alone because the old object was being deleted already',
+  orphaned:
+    'left alone because Kubernetes would delete the object again, since its owners or something else that it needs is gone',
   leased: 'left alone because of a lease, then or now',
   newer: 'left alone as newer than the old state (--delete-newer deletes such keys)',
   skipped: 'left alone because of --only-deleted',
@@ -97,6 +97,10 @@ export function failureText({ journal: { counts } }: Plan): string {
   const lines = failed.map((action) => `${keyCount(counts[action])} ${SUMMARIES[action]}`);
   if (counts.conflict > 0)
     lines.push(`"${PROGRAM} history KEY" shows the later changes, and "${PROGRAM} undo KEY --to REV" overwrites them.`);
+  if (counts.terminating + counts.orphaned > 0)
+    lines.push(
+      'Go back to a revision before the deletion began, and include the namespace, the CRD and the owners of each object.',
+    );
   return lines.join('\n');
 }
 

@@ -7,6 +7,7 @@ import { Exit, Fail } from '../../../../tools/terminal/fail.js';
 import { readLine } from '../../../../tools/terminal/password.js';
 import { Progress } from '../../../../tools/terminal/progress.js';
 import { markDeleted, markDeletedInFile } from '../../../../tools/undo/came-and-went.js';
+import { ObjectWriter } from '../../../../tools/undo/objects/object-writer.js';
 import type { PlanFolders } from '../../../../tools/undo/plan.js';
 import { Plan, planFolders } from '../../../../tools/undo/plan.js';
 import type { Planned } from '../../../../tools/undo/planner.js';
@@ -122,12 +123,21 @@ class Undo {
     const context = this.#context;
     const { flags, io } = context;
     const limits = { ops: flags.int('max-txn-ops'), bytes: flags.int('max-request-bytes') || TXN_BYTES_MAX };
-    const writer = new PlanWriter(this.#live, plan, limits, {
+    const objects = plan.journal.hasObjects
+      ? await ObjectWriter.open(this.#live, plan, (await import('./kube-types.js')).KUBE_TYPES)
+      : null;
+    // A kept plan must not lose objects to a dry run.
+    if (!plan.isKept) await objects?.sift();
+    const writer = new PlanWriter(this.#live, plan, objects, limits, {
       onProgress: () => this.#showProgress(plan),
-      onSplit: (reason) =>
-        io.err(`Warning: ${errorText(reason)}; so the plan takes several transactions, and is not atomic\n`),
+      onSplit: (reason) => {
+        io.err(`Warning: ${errorText(reason)}; so the plan takes several transactions, and is not atomic\n`);
+        this.#maybeWarnOfUnreadable(objects, { isAtomic: false });
+      },
     });
-    await printPlan(context, plan, { isAtomic: await writer.isAtomic() });
+    const isAtomic = await writer.isAtomic();
+    await printPlan(context, plan, { isAtomic });
+    this.#maybeWarnOfUnreadable(objects, { isAtomic });
     const warning = plan.writes > 0 ? await quotaWarning(context, this.#live, plan) : null;
     if (warning !== null) io.err(`Warning: ${warning}\n`);
     const isDryRun = flags.bool('dry-run');
@@ -154,7 +164,7 @@ class Undo {
       this.#progress.clear();
     } catch (err) {
       // A plan is worth keeping exactly if a part of it is written, or may be.
-      if (journal.written > 0 || journal.sentKey !== null) await plan.keep();
+      if (plan.isBegun) await plan.keep();
       else await plan.discard();
       const advice = hasCode(err, 'ERR_NO_SPACE') ? `\n${makingRoom(this.#context, this.#live, plan)}` : '';
       throw new Fail(Exit.ERROR, `${errorText(err)}\n${this.#standing()}${advice}`);
@@ -182,6 +192,17 @@ class Undo {
 
   #showProgress({ isKept, journal, writes }: Plan): void {
     if (isKept) this.#progress.showOrLog('Writing keys', journal.written, writes);
+  }
+
+  #maybeWarnOfUnreadable(objects: ObjectWriter | null, { isAtomic }: { readonly isAtomic: boolean }): void {
+    const { all = 0, unreadable = 0 } = objects?.counts ?? {};
+    if (unreadable === 0 || all === 1) return;
+    const effect = isAtomic
+      ? 'all objects share one revision, and a watch that breaks among them misses some'
+      : 'an object may be written before its owner; stop the garbage collector until the undo has ended';
+    this.#context.io.err(
+      `Warning: the owners of ${keyCount(unreadable)} cannot be read, as under encryption. So ${effect}\n`,
+    );
   }
 
   #maybeWarnOfGap(compactRevision: number): void {
