@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { chmod, mkdir, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import type { Container, Pod } from '../../api/api-types.js';
+import { claimNameOf } from '../../api/pod-claims.js';
 import type { Image } from '../runtime/images.js';
 import { RuntimeError } from '../runtime/runtime.js';
 import { expand } from '../spec/environment.js';
@@ -12,6 +13,7 @@ import { TextVolume } from './volumes/text-volume.js';
 /**
  * Mounts of a container's volumes.
  * @param volumes paths on this machine by name
+ * @param options.hasView whether the container has mounts of its own, without which none is read-only
  * @throws RuntimeError CreateContainerConfigError
  */
 export async function volumeMounts(
@@ -19,20 +21,25 @@ export async function volumeMounts(
   container: Container,
   volumes: ReadonlyMap<string, string>,
   env: Readonly<Record<string, string>>,
+  { hasView }: { readonly hasView: boolean },
 ): Promise<Mount[]> {
   const mounts: Mount[] = [];
   for (const mount of container.volumeMounts ?? []) {
     const folder = volumes.get(mount.name);
-    if (folder === undefined)
-      throw wrong(`cannot find volume "${mount.name}" to mount into container "${container.name}"`);
     const volume = pod.spec.volumes?.find((one) => one.name === mount.name);
+    if (folder === undefined || volume === undefined)
+      throw wrong(`cannot find volume "${mount.name}" to mount into container "${container.name}"`);
+    // The kubelet keeps the files of text volumes up to date.
+    const readOnly = mount.readOnly === true || volume.persistentVolumeClaim?.readOnly === true || TextVolume.is(volume);
+    // The other kinds of volumes are made for the pod, so a write to them changes nobody's data.
+    if (readOnly && !hasView && (volume.hostPath || claimNameOf(pod, volume) !== undefined)) {
+      throw wrong(
+        `volume "${mount.name}" cannot be mounted read-only, since this node has no mount namespaces; ` +
+          'use a Linux node that has them, or remove readOnly if the container may write there',
+      );
+    }
     const inner: string = mount.subPathExpr ? expand(mount.subPathExpr, env) : (mount.subPath ?? '');
-    mounts.push({
-      path: mount.mountPath,
-      ...(inner === '' ? { source: folder } : await within(folder, inner)),
-      // The kubelet keeps the files of such volumes up to date.
-      readOnly: mount.readOnly === true || (volume !== undefined && TextVolume.is(volume)),
-    });
+    mounts.push({ path: mount.mountPath, ...(inner === '' ? { source: folder } : await within(folder, inner)), readOnly });
   }
   return mounts;
 }

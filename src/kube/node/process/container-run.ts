@@ -27,8 +27,6 @@ interface RunSettings extends User, Pick<Launch, 'workingDir' | 'env' | 'tty'> {
   /** File with the termination message; '' for none. */
   readonly messageFile: string;
   readonly messageFromLog: boolean;
-  /** Bytes; 0: none. */
-  readonly memoryLimit: number;
 }
 
 export interface RunOptions extends RunSettings, Launch {

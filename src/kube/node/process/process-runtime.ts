@@ -78,7 +78,7 @@ export class ProcessRuntime implements Runtime {
   readonly #now: () => number;
   readonly #pods = new Map<string, ProcessPod>();
   readonly #usage: UsageMeter;
-  readonly #guard = new MemoryGuard(() => this.#allRuns());
+  readonly #guard = new MemoryGuard(() => [...this.#pods.values()]);
   readonly #starting = new Set<Promise<unknown>>();
   #closed = false;
 

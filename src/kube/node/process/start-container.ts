@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '../../api/api-types.js';
-import { parseQuantity, quantityValue } from '../../api/quantity.js';
 import type { ControllerContext } from '../../kit/index.js';
 import type { Image } from '../runtime/images.js';
 import { commandOf } from '../runtime/images.js';
@@ -81,7 +80,7 @@ export async function startContainer(
     ...imageMounts(image),
     ...(await ownFolders(image, dir)),
     ...programMount(image, words[0], env.PATH, (path) => MACHINE_FILES.kind(path) !== null),
-    ...(await volumeMounts(pod, container, volumes, env)),
+    ...(await volumeMounts(pod, container, volumes, env, { hasView: namespaces !== null })),
   ];
   const workingDir: string = container.workingDir || image.workingDir;
   const messageFile = join(dir, 'termination-log');
@@ -120,7 +119,6 @@ export async function startContainer(
     stopSignal: container.lifecycle?.stopSignal ?? '',
     messageFile,
     messageFromLog: container.terminationMessagePolicy === 'FallbackToLogsOnError',
-    memoryLimit: Number(quantityValue(parseQuantity(String(container.resources?.limits?.memory ?? 0)))),
     now: () => context.clock.now(),
   });
 }

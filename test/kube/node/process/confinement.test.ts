@@ -152,7 +152,7 @@ describe('a pod of an unprivileged user', skipFor(!namespaces?.shared && 'it nee
     const dir = mkdtempSync(join(closed, 'run-'));
     const mount = { path: '/v', source: dirname(closed), readOnly: false, identity: '1:1' };
     const view = viewScript(planView([mount], [], MACHINE_FILES), join(dir, 'root'));
-    const rest = { id: 'x', hostname: '', stopSignal: '', messageFile: '', memoryLimit: 0, now: Date.now };
+    const rest = { id: 'x', hostname: '', stopSignal: '', messageFile: '', now: Date.now };
     const flags = { tty: false, stdin: false, stdinOnce: false, messageFromLog: false };
     const run = ContainerRun.start({
       ...rest,

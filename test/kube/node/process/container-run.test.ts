@@ -40,7 +40,6 @@ describe('one run of a container', needsSystem('linux'), () => {
       stopSignal: '',
       messageFile: join(dir, 'last'),
       messageFromLog: true,
-      memoryLimit: 0,
       now: () => Date.now(),
     });
 

@@ -1,10 +1,12 @@
 // @module-tag extended
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CONFIG_MAPS, EVENTS } from '../../../../src/kube/kit/index.js';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { CONFIG_MAPS, EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS } from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { freePorts } from '../../../support/network/ports.js';
 import { untilPasses } from '../../../support/time/until.js';
@@ -116,6 +118,43 @@ for (const { mode, namespaces, missing } of modes)
       if (namespaces) expect(lines).toBe('ABpage|A/keel-test/data');
       else expect(lines).toMatch(/^ABpage\|written\|x\|\/.*\/root\/keel-test\/data$/);
       for (const path of ['/etc/keel-test', '/keel-test', '/usr/share/keel-test']) expect(existsSync(path)).toBe(false);
+    });
+
+    test('a read-only claim or host path is never written: without a view of its own, the container does not start', async () => {
+      const path = mkdtempSync(join(tmpdir(), 'keel-read-only-'));
+      onTestFinished(() => rmSync(path, { recursive: true }));
+      const [accessModes, storage] = [['ReadWriteMany'], { storage: '1Mi' }];
+      await world.world.create(PERSISTENT_VOLUMES, {
+        apiVersion: 'v1',
+        kind: 'PersistentVolume',
+        metadata: { name: 'kept' },
+        spec: { accessModes, capacity: storage, hostPath: { path } },
+      });
+      const claim: any = await world.world.create(PERSISTENT_VOLUME_CLAIMS, {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { name: 'kept', namespace: 'default', annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
+        spec: { accessModes, resources: { requests: storage }, volumeName: 'kept' },
+      });
+      const claims = world.world.client.resource(PERSISTENT_VOLUME_CLAIMS);
+      await claims.update('default', { ...claim, status: { phase: 'Bound' } }, 'status');
+      const run = (name: string, volume: object, readOnly: boolean) => {
+        const volumeMounts = [{ name: 'v', mountPath: '/keel-test', readOnly }];
+        const spec = { ...once, nodeName: 'here', volumes: [{ name: 'v', ...volume }] };
+        return world.pod(name, sh(`touch /keel-test/${name}`, { volumeMounts }), spec);
+      };
+      await run('ro-path', { hostPath: { path } }, true);
+      await run('ro-mount', { persistentVolumeClaim: { claimName: 'kept' } }, true);
+      await run('ro-claim', { persistentVolumeClaim: { claimName: 'kept', readOnly: true } }, false);
+      await run('writable', { persistentVolumeClaim: { claimName: 'kept' } }, false);
+      await world.ended('writable');
+      for (const name of ['ro-path', 'ro-mount', 'ro-claim']) {
+        const stateOf = (pod: any) => pod.status.containerStatuses?.[0].state;
+        const isRejected = (pod: any) => stateOf(pod)?.waiting?.reason === 'CreateContainerConfigError';
+        const pod = await world.until(name, (one) => isRejected(one) || stateOf(one)?.terminated !== undefined);
+        expect.soft(isRejected(pod), name).toBe(!namespaces);
+      }
+      expect(readdirSync(path)).toEqual(['writable']);
     });
 
     if (namespaces)
@@ -255,6 +294,16 @@ for (const { mode, namespaces, missing } of modes)
       const args = ['-e', 'const all = []; setInterval(() => all.push(Buffer.alloc(3e7, 1)), 50)'];
       await world.pod('greedy', { image: 'node', args, resources }, once);
       expect(await world.ended('greedy')).toMatchObject({ exitCode: 137, reason: 'OOMKilled' });
+    });
+
+    test('a resize changes the memory limit of a running container', async () => {
+      const resources = (memory: string) => ({ requests: { memory: '8Mi' }, limits: { memory } });
+      const args = ['-e', 'globalThis.kept = Buffer.alloc(5e7, 1); setInterval(() => {}, 1000)'];
+      await world.pod('resized', { image: 'node', args, resources: resources('1Gi') }, once);
+      await world.ready('resized');
+      const spec = { containers: [{ name: 'c', resources: resources('20Mi') }] };
+      await world.world.client.resource(PODS).patch('default', 'resized', 'strategic', { spec }, { subresource: 'resize' });
+      expect(await world.ended('resized')).toMatchObject({ reason: 'OOMKilled' });
     });
 
     test('termination messages are reported', async () => {
