@@ -1,10 +1,21 @@
 // @module-tag extended
 import { spawn } from 'node:child_process';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  fromKubeconfig,
+  HttpApiClient,
+  NAMESPACES,
+  orNull,
+  PERSISTENT_VOLUME_CLAIMS,
+  PODS,
+  STATEFUL_SETS,
+} from '../../../src/kube/kit/index.js';
+import { startTestKube } from '../../../src/testing/index.js';
 import { findProgram } from '../../support/programs/binaries.js';
 import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { until } from '../../support/time/until.js';
 import { needs } from '../../support/vitest/tiers.js';
+import { statefulSet } from './support/stateful-set.js';
 import { Store } from './support/store.js';
 
 const PATH = '/api/v1/namespaces/kube-system/configmaps';
@@ -118,7 +129,7 @@ describe('under a real kube-apiserver and its controllers', needs('kube-apiserve
     const [a, b] = [revisions.at(-2).revision - 1, revisions[0].revision];
     expect((await store.ctl(`diff ${key} --from ${a}`)).out).not.toContain('deletionTimestamp');
     expect((await store.ctl(`diff ${key} --from ${a + 1}`)).out).toContain('deletionTimestamp');
-    expect(await store.json(`undo ${a}..${b} --only-deleted --yes`)).toMatchObject({ code: 0, transactions: 1 });
+    expect(await store.json(`undo ${a}..${b} --only-deleted --yes`)).toMatchObject({ code: 0 });
 
     expect((await read('/api/v1/namespaces/shop')).status.phase).toBe('Active');
     expect(await objects()).toEqual(before);
@@ -132,5 +143,64 @@ describe('under a real kube-apiserver and its controllers', needs('kube-apiserve
     );
     await hasPods(3);
     expect((await objects()).map(({ uid }) => uid)).toEqual(before.map(({ uid }) => uid));
+  });
+});
+
+/** Deletes a StatefulSet and then its namespace, and undoes each while its controller would create the claims and pods anew. */
+async function undoStatefulSet(store: Store, client: HttpApiClient): Promise<void> {
+  const replicas = 45;
+  const uids = async () => {
+    const lists = [STATEFUL_SETS, PERSISTENT_VOLUME_CLAIMS, PODS].map((gvr) => client.resource<any>(gvr).list('db'));
+    return (await Promise.all(lists)).flatMap(({ items }) => items.map(({ metadata }) => metadata.uid));
+  };
+  const namespaces = client.resource(NAMESPACES);
+  await namespaces.create('', { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'db' } });
+  await client.resource(STATEFUL_SETS).create('db', statefulSet(replicas));
+  await until(async () => {
+    const { items } = await client.resource(PERSISTENT_VOLUME_CLAIMS).list('db');
+    const isOwned = items.every(({ metadata }) => metadata.ownerReferences?.length === 1);
+    return isOwned && (await uids()).length === 1 + 2 * replicas;
+  });
+  const before = await uids();
+  const deletions = [
+    async () => {
+      await client.resource(STATEFUL_SETS).delete('db', 'web');
+      await until(async () => (await uids()).length === 0);
+    },
+    async () => {
+      await namespaces.delete('', 'db');
+      await until(async () => (await orNull(namespaces.get('', 'db'))) === null);
+    },
+  ];
+  for (const remove of deletions) {
+    const revision = await store.put('mark', '');
+    await remove();
+    const { code, err } = await store.ctl(`undo --all --only-deleted --to ${revision} --yes --max-txn-ops 50`);
+    expect({ code, err }).toMatchObject({ code: 0 });
+    // The controllers have worked with the restored objects once they have scaled them.
+    for (const count of [replicas + 1, replicas]) {
+      await client.resource(STATEFUL_SETS).patch('db', 'web', 'merge', { spec: { replicas: count } });
+      await until(async () => (await uids()).length === 1 + 2 * count);
+    }
+    expect(await uids()).toEqual(before);
+  }
+}
+
+describe('a StatefulSet comes back with its claims and pods', { timeout: 600_000 }, () => {
+  const store = new Store({ kind: 'keel' });
+
+  test('beside all controllers of keel kube', async () => {
+    const flags = { 'etcd-servers': `http://${store.cluster.endpoints[0]}`, 'etcd-prefix': '/keel' };
+    await using kube = await startTestKube({ nodes: 1, flags });
+    await undoStatefulSet(store, kube.client);
+  });
+
+  test('beside kube-controller-manager', needs('kube-apiserver', 'kube-controller-manager'), async () => {
+    const server = await ApiServer.start(store.cluster.endpoints, ['--etcd-compaction-interval=0']);
+    onTestFinished(() => server.stop());
+    server.startControllers();
+    const client = new HttpApiClient(fromKubeconfig(server.kubeconfig()));
+    onTestFinished(() => client.close());
+    await undoStatefulSet(store, client);
   });
 });

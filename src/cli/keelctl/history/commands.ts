@@ -58,7 +58,8 @@ export const UNDO: Command = {
   use: 'undo [options] (<revision> [key] | <revision>..<revision> [key] | <key> --to <revision> | --continue | --abort)',
   short: 'Reverts revisions, or restores a key or a prefix to an earlier state',
   long: `A..B reverts the revisions after A, up to B. The command prints its plan, and asks before it writes. Keys with leases are left alone.
-A key that has changed after the plan, or after the revisions that are reverted, is a conflict: it is left alone, and the exit status is 1.`,
+A key that has changed after the plan, or after the revisions that are reverted, is a conflict: it is left alone, and the exit status is 1.
+Kubernetes objects get a revision each, owners first. One that Kubernetes would delete again is left alone too, with the status 1.`,
   isOwn: true,
   flags: [
     PREFIX,

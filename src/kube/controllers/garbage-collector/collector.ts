@@ -132,14 +132,17 @@ export class Collector {
   }
 
   async #stateOf(ref: OwnerReference, dependent: GraphNode): Promise<Owner> {
-    if (dependent.deletedOwners.includes(ref.uid)) return 'dangling';
+    // An undo brings an owner back with its uid, so what is remembered of that owner no longer counts.
+    const seen = this.graph.get(ref.uid);
+    const mayBeBack = seen?.observed === true && !seen.beingDeleted;
+    if (!mayBeBack && dependent.deletedOwners.includes(ref.uid)) return 'dangling';
     const resource = await this.#resource(ref.apiVersion, ref.kind);
     if (resource.namespaced && dependent.namespace === '') {
       throw new UnresolvableOwner('an object without a namespace names an owner that has one');
     }
     const namespace = resource.namespaced ? dependent.namespace : '';
     const key = absentKey(ref, namespace);
-    if (this.#absent.has(key)) return 'dangling';
+    if (!mayBeBack && this.#absent.has(key)) return 'dangling';
     const owner = await orNull(this.#context.client.resource(resource.gvr).get(namespace, ref.name));
     if (owner === null || owner.metadata.uid !== ref.uid) {
       remember(this.#absent, key);
