@@ -30,7 +30,8 @@ export async function volumeMounts(
     if (folder === undefined || volume === undefined)
       throw wrong(`cannot find volume "${mount.name}" to mount into container "${container.name}"`);
     // The kubelet keeps the files of text volumes up to date.
-    const readOnly = mount.readOnly === true || volume.persistentVolumeClaim?.readOnly === true || TextVolume.is(volume);
+    const readOnly =
+      mount.readOnly === true || volume.persistentVolumeClaim?.readOnly === true || TextVolume.is(volume);
     // The other kinds of volumes are made for the pod, so a write to them changes nobody's data.
     if (readOnly && !hasView && (volume.hostPath || claimNameOf(pod, volume) !== undefined)) {
       throw wrong(
@@ -39,7 +40,11 @@ export async function volumeMounts(
       );
     }
     const inner: string = mount.subPathExpr ? expand(mount.subPathExpr, env) : (mount.subPath ?? '');
-    mounts.push({ path: mount.mountPath, ...(inner === '' ? { source: folder } : await within(folder, inner)), readOnly });
+    mounts.push({
+      path: mount.mountPath,
+      ...(inner === '' ? { source: folder } : await within(folder, inner)),
+      readOnly,
+    });
   }
   return mounts;
 }

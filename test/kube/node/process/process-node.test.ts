@@ -6,7 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { CONFIG_MAPS, EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS } from '../../../../src/kube/kit/index.js';
+import {
+  CONFIG_MAPS,
+  EVENTS,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  PODS,
+} from '../../../../src/kube/kit/index.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { freePorts } from '../../../support/network/ports.js';
 import { untilPasses } from '../../../support/time/until.js';
@@ -302,7 +308,9 @@ for (const { mode, namespaces, missing } of modes)
       await world.pod('resized', { image: 'node', args, resources: resources('1Gi') }, once);
       await world.ready('resized');
       const spec = { containers: [{ name: 'c', resources: resources('20Mi') }] };
-      await world.world.client.resource(PODS).patch('default', 'resized', 'strategic', { spec }, { subresource: 'resize' });
+      await world.world.client
+        .resource(PODS)
+        .patch('default', 'resized', 'strategic', { spec }, { subresource: 'resize' });
       expect(await world.ended('resized')).toMatchObject({ reason: 'OOMKilled' });
     });
 
