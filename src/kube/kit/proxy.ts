@@ -15,6 +15,7 @@ const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 /**
  * Chooses the proxy for a server, or null for none. As in Go, the variables never apply to loopback, and ALL_PROXY does not count.
  * @param configured wins over the variables; '' is no proxy
+ * @throws TypeError if the proxy cannot be used. Without it, the same address may be another server, which would get the credentials
  */
 export function proxyOf(server: URL, configured: string | undefined): URL | null {
   const isSecure = server.protocol === 'https:';
@@ -25,8 +26,9 @@ export function proxyOf(server: URL, configured: string | undefined): URL | null
   if (isSecure && /^https?:/i.test(text) && URL.canParse(text)) return new URL(text);
   // The proxy's URL may hold a password.
   const source = configured === undefined ? 'HTTPS_PROXY' : 'proxy-url';
-  process.emitWarning(`${source} needs an http:// or https:// proxy and an https:// server; dialing ${server.origin}`);
-  return null;
+  throw new TypeError(
+    `${source} needs an http:// or https:// proxy and an https:// server; remove it to dial ${server.origin} directly`,
+  );
 }
 
 /** Opens each connection with CONNECT. The agents on npm do their own TLS handshake, and cannot verify a server by Go's rules. */

@@ -96,6 +96,13 @@ test.each([
   expect(proxyOf(new URL(server), configured)?.host).toBe(host);
 });
 
+test.each([
+  ['https://localhost:6443', 'socks5://ann:secret@localhost:1080'],
+  ['http://localhost:8080', 'http://ann:secret@localhost:3128'],
+])('%s is not dialed directly in place of the unusable proxyUrl %s', (server, proxyUrl) => {
+  expect(() => new HttpApiClient({ server, proxyUrl })).toThrow(/^proxy-url needs (?!.*secret)/);
+});
+
 test('an idle connection is closed before the 60 s of a load balancer and the 90 s of kube-apiserver', async () => {
   const port = await listen(createServer({ keepAliveTimeout: 0 }, (_, answer) => answer.end('{}')));
   const socket = connect(port, '127.0.0.1');
