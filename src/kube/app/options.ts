@@ -79,7 +79,7 @@ export interface KubeOptions {
   readonly signingMs?: number;
   /** Default RBAC. */
   readonly authorization?: AuthorizationMode;
-  /** Default true. */
+  /** Default true. Always false with AlwaysAllow. */
   readonly anonymous?: boolean;
   /** Issuer and audiences of service-account tokens. */
   readonly issuer?: string;

@@ -19,6 +19,8 @@ import type { Authorizer } from '../apiserver/authz/index.js';
 import {
   authorizationReviews,
   bootstrapRbac,
+  claimStatusGuard,
+  impliedCreateGuard,
   NodeAuthorizer,
   policyParamsGuard,
   RbacAuthorizer,
@@ -68,7 +70,7 @@ const SYNC_MS = 5000;
 /** User of the parts that run beside the server: that of the kubeconfig. */
 const ADMIN = { commonName: 'kubernetes-admin', organizations: ['system:masters'] };
 
-/** Allows everything: --authorization-mode=AlwaysAllow. */
+/** Allows every user everything: --authorization-mode=AlwaysAllow. */
 const ALWAYS: Authorizer = {
   authorize: async () => ({ allowed: true, reason: '' }),
   rulesFor: async () => ({
@@ -222,7 +224,7 @@ export type Site = Awaited<ReturnType<typeof openSite>>;
 
 /** Opens the resources of all kinds, and what decides on requests for them: authentication, authorisation, admission. */
 export async function openAccess(options: KubeOptions, registry: Registry, site: Site, onClose: OnClose) {
-  const { tokenFile, bootstrapTokens, audiences, anonymous = true, issuer = DEFAULT_ISSUER } = options;
+  const { tokenFile, bootstrapTokens, audiences, issuer = DEFAULT_ISSUER } = options;
   const now = Date.now;
   const ranges = { serviceCidr: site.serviceCidr, ...given({ nodePorts: options.nodePorts }) };
   const allocators = storedAllocators(registry, now);
@@ -245,6 +247,8 @@ export async function openAccess(options: KubeOptions, registry: Registry, site:
   const tokenKey = options.tokenKey ?? usableTokenKey(site.pki, join(options.dataDir, 'pki'));
   const tokenKeys = await TokenKeys.of(tokenKey, options.acceptedTokenKeys);
   const tokens = { keys: tokenKeys, issuer, ...given({ audiences, tokenFile, bootstrapTokens }) };
+  // As in kube-apiserver: with AlwaysAllow, whoever reaches the port would otherwise be an administrator.
+  const anonymous = roles !== null && options.anonymous !== false;
   const authentication = makeAuthentication({ ...tokens, objects, anonymous });
 
   const localAgents = new LocalAgents();
@@ -263,6 +267,8 @@ export async function openAccess(options: KubeOptions, registry: Registry, site:
     signerGuard(authorizer, options.disableAdmission),
     policyParamsGuard(authorizer, kinds, objects),
     ...(roles === null ? [] : [new RbacEscalation(roles)]),
+    claimStatusGuard(authorizer),
+    impliedCreateGuard(authorizer),
   ];
   const services = webhookServices(addresses, dialer);
   const webhooks = new WebhookClient(services);

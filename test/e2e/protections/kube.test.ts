@@ -161,10 +161,16 @@ const ROWS: readonly Protection<Kube>[] = [
     ],
   },
   {
-    title: '--authorization-mode=AlwaysAllow needs no role, and --anonymous-auth=false rejects strangers',
-    flags: [tokenFile, '--authorization-mode=AlwaysAllow', '--anonymous-auth=false'],
+    title: '--authorization-mode=AlwaysAllow needs no role, but rejects strangers',
+    flags: [tokenFile, '--authorization-mode=AlwaysAllow'],
     admits: [get(SECRETS, bearer('of-ann')), bootstrapping('a'.repeat(16))],
     rejects: [get('/version', {}), get(SECRETS, {}), get(SECRETS, bearer('of-eve'))],
+  },
+  {
+    title: '--anonymous-auth=false rejects strangers',
+    flags: ['--anonymous-auth=false'],
+    admits: [get('/version')],
+    rejects: [get('/version', {})],
   },
   {
     title: '--enable-bootstrap-token-auth=false rejects bootstrap tokens, and --ui=false turns off the web UI',

@@ -136,7 +136,7 @@ export const kubeFlags: readonly Flag[] = [
     kind: 'bool',
     initial: 'true',
     group: ACCESS,
-    help: 'Accept requests without credentials, as user system:anonymous.',
+    help: 'Accept requests without credentials, as user system:anonymous. Always off with AlwaysAllow.',
   },
   list('authorization-mode', 'RBAC', ACCESS, 'RBAC (which includes Node), or AlwaysAllow.'),
   list(

@@ -77,12 +77,7 @@ const NAMESPACED: readonly NamespacedRole[] = [
   ...COMPONENTS.map((name) => ({
     name: `system::leader-locking-${name}`,
     namespace: 'kube-system',
-    rules: [
-      'watch | core | configmaps',
-      `get update | core | configmaps | ${name}`,
-      `${LOCKS} | leases`,
-      `${LOCKS} | leasecandidates`,
-    ],
+    rules: [`${LOCKS} | leases`, `${LOCKS} | leasecandidates`],
     holders: [
       `user:system:${name}`,
       account(name),

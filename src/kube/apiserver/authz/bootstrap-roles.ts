@@ -21,6 +21,7 @@ const EVENTS = 'create patch update | core events.k8s.io | events';
 /** Charts still name this group in their roles, which their installer may grant only if it has them. */
 const EXTENSIONS =
   'extensions | daemonsets deployments deployments/scale ingresses networkpolicies replicasets replicasets/scale replicationcontrollers/scale';
+const SIGNERS = ['kube-apiserver-client', 'kube-apiserver-client-kubelet', 'kubelet-serving', 'legacy-unknown'];
 const APPS = 'daemonsets deployments deployments/scale replicasets replicasets/scale statefulsets statefulsets/scale';
 
 /**
@@ -106,7 +107,7 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     ]),
   ),
   ...Object.fromEntries(
-    ['kube-apiserver-client', 'kube-apiserver-client-kubelet', 'kubelet-serving', 'legacy-unknown'].map((name) => [
+    SIGNERS.map((name) => [
       `system:certificates.k8s.io:${name}-approver`,
       [`approve | certificates.k8s.io | signers | kubernetes.io/${name}`],
     ]),
@@ -128,7 +129,7 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     'watch | core | events',
     EVENTS,
   ],
-  'system:kube-dns': ['list watch | core | endpoints services', 'list watch | discovery.k8s.io | endpointslices'],
+  'system:kube-dns': ['list watch | core | endpoints services'],
   'system:kube-aggregator': ['get list watch | core | endpoints services'],
   // Bound to nobody: the Node authorizer applies these rules, and restricts some of them to single objects.
   'system:node': [
@@ -166,10 +167,10 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     `${READ} | core | namespaces nodes persistentvolumeclaims persistentvolumes replicationcontrollers services`,
     `delete ${READ} | core | pods`,
     'create | core | bindings pods/binding',
-    'patch update | core | pods/status persistentvolumeclaims persistentvolumes',
+    'patch update | core | pods/status',
     `${READ} | apps | replicasets statefulsets`,
     `${READ} | policy | poddisruptionbudgets`,
-    `${READ} | storage.k8s.io | csidrivers csinodes csistoragecapacities storageclasses volumeattachments`,
+    `${READ} | storage.k8s.io | csidrivers csinodes csistoragecapacities volumeattachments`,
     'create | authentication.k8s.io | tokenreviews',
     'create | authorization.k8s.io | subjectaccessreviews',
   ],
@@ -179,10 +180,11 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
   ],
   'system:kube-controller-manager': [
     'create patch update | core events.k8s.io | events',
-    `create get list update watch | coordination.k8s.io | leases`,
-    'create delete get update | core | secrets serviceaccounts',
+    'create | coordination.k8s.io | leases',
+    'get update | coordination.k8s.io | leases | kube-controller-manager',
+    'create get update | core | secrets serviceaccounts',
+    'delete | core | secrets',
     'get | core | configmaps namespaces',
-    'update | core | secrets serviceaccounts',
     'create | authentication.k8s.io | tokenreviews',
     'create | authorization.k8s.io | subjectaccessreviews',
     'create | core | serviceaccounts/token',
@@ -203,7 +205,8 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
   'certificate-controller': [
     'delete get list watch | certificates.k8s.io | certificatesigningrequests',
     'update | certificates.k8s.io | certificatesigningrequests/approval certificatesigningrequests/status',
-    'approve sign | certificates.k8s.io | signers',
+    'approve | certificates.k8s.io | signers | kubernetes.io/kube-apiserver-client-kubelet',
+    `sign | certificates.k8s.io | signers | ${SIGNERS.map((name) => `kubernetes.io/${name}`).join(' ')}`,
     'create | authorization.k8s.io | subjectaccessreviews',
     EVENTS,
   ],
@@ -242,7 +245,7 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
   ],
   'disruption-controller': [
     `${READ} | apps | deployments replicasets statefulsets`,
-    `${READ} | core | pods replicationcontrollers`,
+    `${READ} | core | replicationcontrollers`,
     `${READ} | policy | poddisruptionbudgets`,
     'update | policy | poddisruptionbudgets/status',
     'patch update | core | pods/status',
@@ -277,7 +280,6 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'get list patch update watch | core | persistentvolumes',
     'patch update | core | persistentvolumeclaims/status',
     `${READ} | core | persistentvolumeclaims`,
-    'get | core | services',
     EVENTS,
   ],
   'generic-garbage-collector': ['delete get list patch update watch | * | *', EVENTS],
@@ -301,7 +303,10 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'create delete list update watch | certificates.k8s.io | clustertrustbundles',
     EVENTS,
   ],
-  'legacy-service-account-token-cleaner': ['get | core | configmaps', 'delete patch | core | secrets'],
+  'legacy-service-account-token-cleaner': [
+    'get | core | configmaps | kube-apiserver-legacy-service-account-token-tracking',
+    'delete patch | core | secrets',
+  ],
   'namespace-controller': [
     'delete get list watch | core | namespaces',
     'update | core | namespaces/finalize namespaces/status',
@@ -321,8 +326,7 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'get list update watch | core | persistentvolumeclaims',
     'create delete get list watch | core | pods',
     `${READ} | storage.k8s.io | storageclasses`,
-    `${READ} | core | nodes`,
-    'get | core | services',
+    'list watch | core | nodes',
     'watch | core | events',
     EVENTS,
   ],

@@ -1,10 +1,10 @@
 /**
  * Creates the default roles and bindings, and restores what was removed from them, at every start. Additions by others
- * stay, except WITHDRAWN subjects. Objects annotated with `autoupdate: "false"` are left alone.
+ * stay, except WITHDRAWN subjects and WITHDRAWN_RULES. Objects annotated with `autoupdate: "false"` are left alone.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ApiError } from '../../api/api-error.js';
-import type { ClusterRole, RoleBinding, Subject } from '../../api/api-types.js';
+import type { ClusterRole, PolicyRule, RoleBinding, Subject } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import { problemOf, storageReadError } from '../../api/unreadable.js';
 import { attemptAll } from '../../util/attempt-all.js';
@@ -17,9 +17,10 @@ import {
   bootstrapRoles,
   WITHDRAWN,
 } from './bootstrap-bindings.js';
-import { AUTOUPDATE, bootstrapClusterRoles } from './bootstrap-roles.js';
+import { AUTOUPDATE, bootstrapClusterRoles, rulesOf } from './bootstrap-roles.js';
 import { notCovered } from './not-covered.js';
 import { RBAC_GROUP } from './rbac-source.js';
+import { WITHDRAWN_RULES } from './withdrawn-rules.js';
 
 const AT_A_TIME = 16;
 
@@ -95,7 +96,9 @@ const repairRole: Repair = (actual, wanted) => {
   const object = withMetadata(actual, wanted);
   const { aggregationRule, rules: needed = [] } = wanted as ClusterRole;
   if (aggregationRule === undefined) {
-    const rules = actual.rules ?? [];
+    const withdrawn = rulesOf(WITHDRAWN_RULES.get(wanted.metadata.name) ?? []);
+    const isKept = (rule: PolicyRule) => !withdrawn.some((other) => isDeepStrictEqual(other, rule));
+    const rules = (actual.rules ?? []).filter(isKept);
     object.rules = [...rules, ...needed.filter((rule) => notCovered(rules, [rule]).length > 0)];
   } else {
     const has = actual.aggregationRule?.clusterRoleSelectors ?? [];

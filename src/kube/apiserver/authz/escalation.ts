@@ -51,7 +51,9 @@ export class RbacEscalation implements AdmissionPlugin {
     // Labels count as a change too: they can make another role aggregate these rules.
     if (old !== null && isDeepStrictEqual(withoutCollected(role), withoutCollected(old))) return;
     const { namespace, kind } = request;
-    if (await this.#may(request, 'escalate', kind.plural, role.metadata.name ?? '', namespace)) return;
+    // As for every other verb, `resourceNames` apply to the name in the path, and a POST has none.
+    const name = request.verb === 'create' ? '' : (role.metadata.name ?? '');
+    if (await this.#may(request, 'escalate', kind.plural, name, namespace)) return;
     this.#mustHold(request, role.rules ?? []);
     // Aggregation may add any rule later, so the user must hold all permissions.
     const gathers = role.aggregationRule != null || old?.aggregationRule != null;

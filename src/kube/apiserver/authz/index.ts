@@ -2,8 +2,10 @@
 export type { Authorizer, Decision } from './authorizer.js';
 export { bootstrapRbac } from './bootstrap.js';
 export { KUBELET_CLIENT } from './bootstrap-bindings.js';
+export { claimStatusGuard } from './claim-status.js';
 export { RbacEscalation } from './escalation.js';
 export { forbiddenFor, mustBeAllowed } from './forbidden.js';
+export { impliedCreateGuard } from './implied-create.js';
 export { NodeAuthorizer } from './node.js';
 export { policyParamsGuard } from './policy-params.js';
 export { PRIVILEGED_GROUP, RbacAuthorizer } from './rbac.js';

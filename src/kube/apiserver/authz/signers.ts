@@ -43,9 +43,12 @@ export function signerGuard(authorizer: Authorizer, disabled: readonly string[] 
         if (isForClient && isOn('CertificateSubjectRestriction')) mustBeNoMaster(request, object);
         return;
       }
-      if (operation !== 'UPDATE' || isDeepStrictEqual(object.status, oldObject?.status)) return;
+      if (operation !== 'UPDATE') return;
+      if (subresource === 'status' && isDeepStrictEqual(object.status, oldObject?.status)) return;
       const verb = subresource === 'approval' ? 'approve' : subresource === 'status' ? 'sign' : undefined;
-      if (verb === undefined || !isOn(verb === 'approve' ? 'CertificateApproval' : 'CertificateSigning')) return;
+      // The plug-ins are about signing requests, so none turns off the check of a PodCertificateRequest.
+      const isOff = !isOn(verb === 'approve' ? 'CertificateApproval' : 'CertificateSigning');
+      if (verb === undefined || (isOff && kind.plural === 'certificatesigningrequests')) return;
       if (await may(request, verb, signer)) return;
       throw refusal(request, `user not permitted to ${verb} requests with signerName ${JSON.stringify(signer)}`);
     },

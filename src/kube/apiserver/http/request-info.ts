@@ -45,7 +45,8 @@ export function parseRequestInfo(method: string, url: string): RequestInfo {
   const [resource = '', name = '', subresource = ''] = rest;
   const verb = watchPath ? 'watch' : verbOf(method, name, query);
   if (watchPath) query.set('watch', 'true');
-  const fields = fieldsOf(query);
+  // As in kube-apiserver, the selector of the deprecated form grants nothing. It still selects.
+  const fields = watchPath ? [] : fieldsOf(query);
   const selected = NARROWED.has(verb) ? (exactName(fields) ?? '') : '';
   return {
     verb,

@@ -35,6 +35,7 @@ export function writeContext(exchange: Exchange, options: string, dryRunOfBody?:
   refuse(options, errors);
   return {
     user: exchange.user,
+    verb: exchange.info.verb,
     sourceAddress: exchange.request.socket.remoteAddress,
     dryRun,
     fieldManager: given !== null && given !== '' ? given : managerOf(exchange.request.headers['user-agent']),

@@ -15,6 +15,8 @@ export interface AdmissionRequest {
   readonly namespace: string;
   readonly name: string;
   readonly user: UserInfo;
+  /** The verb for which the write was authorised: `patch` for an apply, even if it creates. Absent within this process. */
+  readonly verb?: string | undefined;
   /** IP address of the client; absent within this process. */
   readonly sourceAddress?: string | undefined;
   readonly dryRun: boolean;

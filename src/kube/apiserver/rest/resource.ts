@@ -17,6 +17,8 @@ import type {
 
 export interface WriteContext {
   readonly user: UserInfo;
+  /** The verb for which the request was authorised; absent within this process. */
+  readonly verb?: string | undefined;
   /** IP address of the client; absent within this process. */
   readonly sourceAddress?: string | undefined;
   readonly dryRun: boolean;

@@ -78,6 +78,7 @@ export function admissionRequest(
     namespace,
     name,
     user,
+    verb: context.verb,
     sourceAddress: context.sourceAddress,
     dryRun,
     options: { ...optionsOf(operation, context), ...options },

@@ -559,6 +559,26 @@ describe('the default roles', () => {
   });
 });
 
+describe('the default roles of an earlier release', () => {
+  it('lose the grants that Kubernetes does not give, and keep what an administrator has added', async () => {
+    await bootstrapRbac(cluster, cluster);
+    const roles = cluster.resource('rbac.authorization.k8s.io', 'clusterroles');
+    const name = 'system:controller:certificate-controller';
+    const signers = { apiGroups: ['certificates.k8s.io'], resources: ['signers'] };
+    const added = { ...signers, resourceNames: ['example.com/own'], verbs: ['approve'] };
+    roles.put({ ...roles.find('', name)!, rules: [{ ...signers, verbs: ['approve', 'sign'] }, added] });
+    expect(await bootstrapRbac(cluster, cluster)).toBe(1);
+    expect(await bootstrapRbac(cluster, cluster)).toBe(0);
+    await open();
+    const controller = user('system:serviceaccount:kube-system:certificate-controller');
+    const approves = async (signer: string) =>
+      (await may(`approve signers.certificates.k8s.io ${signer}`, controller)).allowed;
+    expect(await approves('kubernetes.io/kube-apiserver-client')).toBe(false);
+    expect(await approves('kubernetes.io/kube-apiserver-client-kubelet')).toBe(true);
+    expect(await approves('example.com/own')).toBe(true);
+  });
+});
+
 describe('huge roles', () => {
   it('slow down only the users bound to them', async () => {
     const names = Array.from({ length: 100_000 }, (_, i) => `name-${i}`);

@@ -28,6 +28,7 @@ describe('request info parsing', () => {
     ['PUT /api/v1/namespaces/a/finalize', 'update /v1 namespaces finalize a a'],
     ['PUT /api/v1/namespaces/a/status', 'update /v1 namespaces status a a'],
     ['GET /api/v1/watch/namespaces/a/pods', 'watch /v1 pods  a'],
+    ['GET /api/v1/watch/namespaces/a/pods?fieldSelector=metadata.name%3Dx', 'watch /v1 pods  a'],
     ['GET /api/v1/namespaces/a/services/https:w:1/proxy/x/y%20z/', 'get /v1 services proxy a https:w:1 /x/y%20z/'],
     ['GET /api/v1/namespaces/a/services/w/proxy/', 'get /v1 services proxy a w /'],
     ['GET /api/v1/namespaces/a/services/w/proxy', 'get /v1 services proxy a w'],
