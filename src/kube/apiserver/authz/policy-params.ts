@@ -1,7 +1,8 @@
 /**
  * Requires the right to read the parameters of an admission policy from the authors of the policy and of its
  * bindings: the server reads them on their behalf, and messages can print them. Error texts are those of
- * kube-apiserver, which checks only changes of the reference. A changed expression can print them just as well.
+ * kube-apiserver, which checks every write of a binding, but only changes of a policy's reference. A changed expression
+ * can print them just as well.
  */
 
 import type { ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding } from '../../api/api-types.js';
@@ -23,8 +24,9 @@ export function policyParamsGuard(authorizer: Authorizer, kinds: Kinds, objects:
     name: 'PolicyParams',
     async validate(request) {
       const { kind, object, oldObject } = request;
-      if (kind.group !== GROUP || object === null || equalJson(object.spec, oldObject?.spec)) return;
-      if (kind.kind.endsWith('AdmissionPolicy')) await checkPolicy(request, object as ValidatingAdmissionPolicy);
+      if (kind.group !== GROUP || object === null) return;
+      if (kind.kind.endsWith('AdmissionPolicy') && !equalJson(object.spec, oldObject?.spec))
+        await checkPolicy(request, object as ValidatingAdmissionPolicy);
       if (kind.kind.endsWith('AdmissionPolicyBinding'))
         await checkBinding(request, object as ValidatingAdmissionPolicyBinding);
     },

@@ -43,6 +43,7 @@ test('the author of a binding must be allowed to read the parameters that it nam
   await write(BINDING, { policyName: 'p' });
   await write(BINDING, named, 'get secrets a/s');
   expect((await refused(write(BINDING, named, 'get secrets b/s'))).message).toContain('"get" permission');
+  await refused(write(BINDING, named, '', named));
   await refused(write(BINDING, { ...named, policyName: 'later' }, 'get secrets a/s'));
   const selected = { policyName: 'p', paramRef: { namespace: 'a', selector: {} } };
   await write(BINDING, selected, 'list secrets a/');
