@@ -1,6 +1,7 @@
 /** `npm run suite -- kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
 
 import { parseArgs } from 'node:util';
+import { compareAccess, recordAccess } from '../kube/support/differential/access/run.js';
 import { compareWorkloads } from '../kube/support/differential/at-rest.js';
 import { compareChains } from '../kube/support/differential/chains.js';
 import type { Report } from '../kube/support/differential/run.js';
@@ -16,6 +17,9 @@ Without files, samples of every kind are tried, with each field of their types s
 With files, the manifests in them are tried, and the fields that they have.
 
   --kind REGEXP  only these kinds: 'Service|Ingress.*'. The kind AsNode stands for requests that nodes make
+  --access N     in place of objects, compare the default roles, and who may make N drawn requests. An even seed enables the
+                 plug-in OwnerReferencesPermissionEnforcement
+  --record       record kube-apiserver's default roles, and its verdicts on the fixed sample of those requests
   --chains N     in place of objects, compare the users of N generated certificate chains
   --sequences N  in place of objects, compare the responses, reviews and watch events of N drawn sequences, in which CRDs,
                  webhooks and policies come and go between writes. A single sequence prints its steps
@@ -34,6 +38,8 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: {
       kind: { type: 'string', default: '.*' },
+      access: { type: 'string' },
+      record: { type: 'boolean', default: false },
       chains: { type: 'string' },
       sequences: { type: 'string' },
       workloads: { type: 'string' },
@@ -53,6 +59,7 @@ async function main(): Promise<number> {
   if (rerunStatus !== undefined) return rerunStatus;
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
   const draw = { seed: Number(values.seed), share: Number(values.share) };
+  if (values.record) return recordAccess().then(() => 0);
   if (values.chains !== undefined) {
     const { accepted, differences } = await compareChains(Number(values.chains), draw.seed);
     for (const line of differences.slice(0, Number(values.examples))) console.log(line);
@@ -63,12 +70,17 @@ async function main(): Promise<number> {
   }
   const examples = Number(values.examples);
   for (const [name, compareDrawn] of [
+    ['access', compareAccess],
     ['sequences', compareSequences],
     ['workloads', compareWorkloads],
   ] as const) {
     const count = values[name];
     if (count !== undefined)
-      return print(await compareDrawn(positive(name, count), draw.seed), `${count} ${name}`, examples);
+      return print(
+        await compareDrawn(positive(name, count), draw.seed),
+        `${count} ${name === 'access' ? 'requests' : name}`,
+        examples,
+      );
   }
   const kinds = new RegExp(`^(${values.kind})$`);
   const subjects = subjectsOf(positionals, kinds, draw);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Loose } from '../../../../src/kube/api/object.js';
 import { base64Of, COMMON_NAME, certificateRequest } from '../certificate-request.js';
 import type { Answers } from './play.js';
-import type { Server } from './servers.js';
+import type { Client } from './servers.js';
 import { waitFor } from './servers.js';
 import { readObjects } from './subjects.js';
 import { FOLDER } from './variants.js';
@@ -197,8 +197,14 @@ function* writes(objects: readonly Loose[]): Generator<Request> {
   }
 }
 
+async function ask(server: Client, resourceAttributes: Loose) {
+  const spec = { user: 'system:node:a', groups: ['system:nodes'], resourceAttributes };
+  const answer = await server.call('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec });
+  return { ...answer, body: { allowed: answer.body.status?.allowed } };
+}
+
 /** Creates the objects of as-node.yaml. @returns them with their stored metadata */
-async function furnish(server: Server): Promise<Loose[]> {
+export async function furnishNodes(server: Client): Promise<Loose[]> {
   const objects: Loose[] = [];
   const create = async (object: Loose): Promise<void> => {
     const path = pathOf(object);
@@ -214,17 +220,6 @@ async function furnish(server: Server): Promise<Loose[]> {
   )) {
     await create({ ...podCertificateRequest(objects, pod), metadata: { name: pod.metadata.name } });
   }
-  return objects;
-}
-
-/** @returns for each request its status and its decision. Other subjects compare the objects that are written. */
-export async function playAsNodes(server: Server): Promise<Answers> {
-  const objects = await furnish(server);
-  const ask = async (resourceAttributes: Loose) => {
-    const spec = { user: 'system:node:a', groups: ['system:nodes'], resourceAttributes };
-    const answer = await server.call('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec });
-    return { ...answer, body: { allowed: answer.body.status?.allowed } };
-  };
   // Both servers decide from caches, which have the earlier objects when they have the last.
   const last = {
     verb: 'get',
@@ -233,7 +228,13 @@ export async function playAsNodes(server: Server): Promise<Answers> {
     namespace: 'nodes',
     name: 'mounts',
   };
-  await waitFor('the Node authorizer to know its objects', async () => (await ask(last)).body.allowed);
+  await waitFor('the Node authorizer to know its objects', async () => (await ask(server, last)).body.allowed);
+  return objects;
+}
+
+/** @returns for each request its status and its decision. Other subjects compare the objects that are written. */
+export async function playAsNodes(server: Client): Promise<Answers> {
+  const objects = await furnishNodes(server);
   const write = async (node: string, [method, path, body]: Request) => {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const headers = {
@@ -246,7 +247,7 @@ export async function playAsNodes(server: Server): Promise<Answers> {
   };
   const shown = (value: unknown) => JSON.stringify(value).replace(/[0-9a-f-]{36}|[\w+/=]{100,}/g, '*');
   const steps = [
-    ...[...questions(objects)].map((question) => [`may a ${shown(question)}`, () => ask(question)] as const),
+    ...[...questions(objects)].map((question) => [`may a ${shown(question)}`, () => ask(server, question)] as const),
     ...[...writes(objects)].flatMap((request) =>
       NODES.map((node) => [`${node} ${shown(request)}`, () => write(node, request)] as const),
     ),

@@ -8,6 +8,28 @@ export interface Known {
 
 export const KNOWN: readonly Known[] = [
   {
+    line: /^DefaultRoles .*=> stricter: ClusterRole \/system:(kube-scheduler|controller:\S+) \w+ \S+\.extensions$/,
+    reason: 'No server has served the group `extensions` since Kubernetes 1.22, so controllers get no grants on it.',
+  },
+  {
+    line: /^DefaultRoles .*=> allows: ClusterRoleBinding \/(system:kubelet-api-admin \S+ User:\/kube-apiserver-kubelet-client|\S+:selfnodeclient \S+ Group:\/system:nodes)$/,
+    reason: 'Keel also does the work of `kubeadm init`, which makes these two bindings under other names.',
+  },
+  {
+    line: /^Access .*=> stricter: \w+ \S+admissionpolicies\/ .*\[422 .* spec.paramKind: Forbidden/,
+    reason:
+      'Keel checks the author of a policy at every change of its spec. A role for the parameters named `*` is not enough.',
+  },
+  {
+    line: /^Access .*=> fails: \w+ \S+rolebindings\/ where the judge says forbidden \[422 .* roleRef: .*immutable/,
+    reason:
+      'Both servers refuse a change of roleRef. kube-apiserver first asks whether the user may bind the new role.',
+  },
+  {
+    line: /^Access .*"exists":false.*"patch":"apply".*=> fails: patch \S+admissionpolicies\/status .*\[404 /,
+    reason: 'kube-apiserver creates a missing policy for an apply to its status. Keel creates through no subresource.',
+  },
+  {
     line: /=> (accepts: 0 |code: .*, not 0 )/,
     reason: 'kube-apiserver panics and drops the connection; Keel answers.',
   },

@@ -1,8 +1,8 @@
 /** The life of one object on one server. The answers of two servers are compared by the names of their steps. */
 import { join } from 'node:path';
 import type { Loose } from '../../../../src/kube/api/object.js';
-import type { Answer, Server } from './servers.js';
-import { APPLY, MERGE, STRATEGIC, waitFor } from './servers.js';
+import type { Answer, Client, Server } from './servers.js';
+import { APPLY, JSON_PATCH, MERGE, STRATEGIC, waitFor } from './servers.js';
 import type { Subject } from './subjects.js';
 import { readObjects } from './subjects.js';
 import type { Variant } from './variants.js';
@@ -12,7 +12,6 @@ export type Answers = Record<string, Answer>;
 
 const NAMESPACE = 'differential';
 const PARALLEL_REQUESTS = 4;
-const JSON_PATCH = { 'content-type': 'application/json-patch+json' };
 const TABLE = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
 /** Kinds whose status the server writes by itself, with the condition that it sets last. */
 const OWN_STATUS: Record<string, RegExp> = {
@@ -21,7 +20,7 @@ const OWN_STATUS: Record<string, RegExp> = {
   FlowSchema: /Dangling|Enforced/,
 };
 
-async function resourceOf(server: Server, { apiVersion, kind }: Loose) {
+async function resourceOf(server: Client, { apiVersion, kind }: Loose) {
   const base = encodeURI(apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`);
   const all: Loose[] = (await server.call('GET', base)).body.resources ?? [];
   const found = all.find((each) => each.kind === kind && !each.name.includes('/'));
@@ -34,7 +33,7 @@ async function resourceOf(server: Server, { apiVersion, kind }: Loose) {
 }
 
 /** Creates the objects that samples refer to. */
-export async function furnish(server: Server): Promise<Server> {
+export async function furnish<T extends Client>(server: T): Promise<T> {
   for (const object of readObjects(join(FOLDER, 'fixtures.yaml'))) {
     const { path } = await waitFor(`the kind ${object.kind}`, () => resourceOf(server, object));
     const { code, body } = await server.call('POST', path, object);

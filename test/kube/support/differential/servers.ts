@@ -37,9 +37,12 @@ export interface Watch {
 
 export const APPLY = { 'content-type': 'application/apply-patch+yaml' };
 export const STRATEGIC = { 'content-type': 'application/strategic-merge-patch+json' };
+export const JSON_PATCH = { 'content-type': 'application/json-patch+json' };
 export const MERGE = { 'content-type': 'application/merge-patch+json' };
 
 const TOKEN = 'differential';
+export const TOKEN_FILE = `${TOKEN},admin,1,system:masters\n`;
+const WATCH = /\/watch\/|[?&]watch=true/;
 const JUDGE_PORT = 6444;
 const PATIENCE_MS = 300_000;
 const SHARED_FLAGS = [
@@ -53,16 +56,63 @@ export function waitFor<T>(subject: string, check: () => Promise<T | undefined |
   return until(check, subject, PATIENCE_MS);
 }
 
-export class Server {
+/** The administrator's client of a server on this machine that has TOKEN_FILE. */
+export class Client {
   readonly port: number;
+  readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
+
+  constructor(port: number) {
+    this.port = port;
+  }
+
+  /** @returns undefined if the server refuses to watch the collection */
+  async watch(path: string): Promise<Watch | undefined> {
+    const options = { host: '127.0.0.1', port: this.port, path: `${path}?watch=true`, agent: this.#agent };
+    const outgoing = request({ ...options, headers: { authorization: `Bearer ${TOKEN}` } });
+    const [response] = await once(outgoing.end(), 'response');
+    // kube-apiserver asks for a retry while it fills the cache of a new CRD.
+    if (response.statusCode === 429) return sleep(200, response.resume()).then(() => this.watch(path));
+    if (response.statusCode !== 200) return void response.resume();
+    const watch: Watch = { events: [], hasEnded: false, stop: () => outgoing.destroy() };
+    createInterface({ input: response })
+      .on('line', (line) => watch.events.push(JSON.parse(line)))
+      .on('error', () => {})
+      .on('close', () => (watch.hasEnded = true));
+    return watch;
+  }
+
+  /** A watch ends as soon as it has begun. */
+  async call(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer> {
+    const payload = Buffer.from(body === undefined ? '' : JSON.stringify(body));
+    const all = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers };
+    const options = { host: '127.0.0.1', port: this.port, method, path, agent: this.#agent };
+    const outgoing = request({ ...options, headers: { ...all, 'content-length': payload.length } });
+    try {
+      const [response] = await once(outgoing.end(payload), 'response');
+      if (response.statusCode === 200 && WATCH.test(path)) {
+        response.destroy();
+        return { code: 200, body: {}, warnings: [] };
+      }
+      const text = Buffer.concat(await response.toArray()).toString();
+      const parsed = text.startsWith('{') ? JSON.parse(text) : { message: text };
+      return { code: response.statusCode, body: parsed, warnings: response.headersDistinct.warning ?? [] };
+    } catch (err) {
+      if ((err as NodeJS.ErrnoException).code !== 'ECONNRESET') throw err;
+      // An idle connection may be closed just as it is used.
+      if (outgoing.reusedSocket) return this.call(method, path, body, headers);
+      return { code: 0, body: {}, warnings: [] };
+    }
+  }
+}
+
+export class Server extends Client {
   readonly #dir = mkdtempSync(join(tmpdir(), 'keel-differential-'));
   readonly #children: ChildProcess[] = [];
-  readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
 
   /** The network namespace is ours alone, so the ports are free. */
   private constructor(port: number) {
-    this.port = port;
-    writeFileSync(join(this.#dir, 'tokens.csv'), `${TOKEN},admin,1,system:masters\n`);
+    super(port);
+    writeFileSync(join(this.#dir, 'tokens.csv'), TOKEN_FILE);
     process.once('exit', () => {
       for (const child of this.#children) child.kill('SIGKILL');
       rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 });
@@ -85,7 +135,7 @@ export class Server {
   }
 
   /** Starts a real kube-apiserver on a real etcd. */
-  static judge(authorities?: Authorities): Promise<Server> {
+  static judge(authorities?: Authorities, flags: readonly string[] = []): Promise<Server> {
     const server = new Server(JUDGE_PORT);
     const key = join(server.#dir, 'sa.key');
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -96,6 +146,7 @@ export class Server {
       ...['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
       '--service-account-issuer=https://kubernetes.default.svc',
+      ...flags,
       ...server.#trust(authorities),
       ...(authorities === undefined
         ? []
@@ -153,39 +204,5 @@ export class Server {
       await sleep(200);
       return (await this.call('GET', '/readyz').catch(() => undefined))?.code === 200 && this;
     });
-  }
-
-  /** @returns undefined if the server refuses to watch the collection */
-  async watch(path: string): Promise<Watch | undefined> {
-    const options = { host: '127.0.0.1', port: this.port, path: `${path}?watch=true`, agent: this.#agent };
-    const outgoing = request({ ...options, headers: { authorization: `Bearer ${TOKEN}` } });
-    const [response] = await once(outgoing.end(), 'response');
-    // kube-apiserver asks for a retry while it fills the cache of a new CRD.
-    if (response.statusCode === 429) return sleep(200, response.resume()).then(() => this.watch(path));
-    if (response.statusCode !== 200) return void response.resume();
-    const watch: Watch = { events: [], hasEnded: false, stop: () => outgoing.destroy() };
-    createInterface({ input: response })
-      .on('line', (line) => watch.events.push(JSON.parse(line)))
-      .on('error', () => {})
-      .on('close', () => (watch.hasEnded = true));
-    return watch;
-  }
-
-  async call(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer> {
-    const payload = Buffer.from(body === undefined ? '' : JSON.stringify(body));
-    const all = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers };
-    const options = { host: '127.0.0.1', port: this.port, method, path, agent: this.#agent };
-    const outgoing = request({ ...options, headers: { ...all, 'content-length': payload.length } });
-    try {
-      const [response] = await once(outgoing.end(payload), 'response');
-      const text = Buffer.concat(await response.toArray()).toString();
-      const parsed = text.startsWith('{') ? JSON.parse(text) : { message: text };
-      return { code: response.statusCode, body: parsed, warnings: response.headersDistinct.warning ?? [] };
-    } catch (err) {
-      if ((err as NodeJS.ErrnoException).code !== 'ECONNRESET') throw err;
-      // An idle connection may be closed just as it is used.
-      if (outgoing.reusedSocket) return this.call(method, path, body, headers);
-      return { code: 0, body: {}, warnings: [] };
-    }
   }
 }
