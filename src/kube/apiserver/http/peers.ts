@@ -11,6 +11,7 @@ import { ApiError, internalError } from '../../api/api-error.js';
 import type { Node } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import type { Kind } from '../kinds/kind.js';
+import { liveReader } from '../rest/live-reader.js';
 import { SERVER_USER } from '../rest/server-user.js';
 import { WatchedKind } from '../rest/watched-kind.js';
 import { remoteHeaders } from './aggregation.js';
@@ -72,10 +73,12 @@ export class Peers {
   /** Wraps `handler`: requests for nodes and pods of another server are forwarded there. */
   beside(handler: SubresourceHandler): SubresourceHandler {
     const { parts, agents } = this.#options;
+    const pods = liveReader(parts.kinds, parts.resources);
     return async (exchange, kind) => {
       const { info } = exchange;
       const isNode = kind.plural === 'nodes';
-      const pod = isNode ? null : await parts.resources.of(kind).get(info.namespace, info.name);
+      // The handler reports a missing pod, after its own checks of the user.
+      const pod = isNode ? null : await pods.get('', kind.plural, info.namespace, info.name);
       // A node name with a port refers to that port of the node's address, not to its agent.
       const name: string = isNode ? info.name : (pod?.spec?.nodeName ?? '');
       const isElsewhere = name !== '' && agents.find(name) === undefined && !wasRerouted(exchange);

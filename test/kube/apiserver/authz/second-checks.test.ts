@@ -93,6 +93,12 @@ test("the allocation of a ResourceClaim, and each driver's devices, need a permi
   expect(await write(await userWith(own), { devices: null })).toBe(422);
 });
 
+test('a GET to exec without the verb create does not tell whether the pod exists', async () => {
+  const path = '/api/v1/namespaces/default/pods/absent/exec?command=true&stdout=true';
+  expect(await codeOf('GET', path, undefined, await userWith(['get', '', 'pods/exec']))).toBe(403);
+  expect(await codeOf('GET', path)).toBe(404);
+});
+
 test('AlwaysAllow admits only users who have logged in, even if anonymous requests are asked for', async () => {
   const options = { controllers: [], tokenFile: TOKEN_FILE, authorization: 'AlwaysAllow', anonymous: true } as const;
   const open = await Plane.start('embedded', options);

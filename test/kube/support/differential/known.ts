@@ -30,6 +30,10 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver creates a missing policy for an apply to its status. Keel creates through no subresource.',
   },
   {
+    line: /^Access .*=> fails: \w+ \S+resourceclaims\/status where the judge says forbidden \[422 /,
+    reason: 'Both servers refuse an invalid status of a claim. kube-apiserver also names the permissions that it would take.',
+  },
+  {
     line: /=> (accepts: 0 |code: .*, not 0 )/,
     reason: 'kube-apiserver panics and drops the connection; Keel answers.',
   },

@@ -28,7 +28,8 @@ const METHODS: Headers = {
   deletecollection: 'DELETE',
 };
 const PATCH_TYPES = { json: JSON_PATCH, merge: MERGE, strategic: STRATEGIC, apply: APPLY };
-const QUERIES: Headers = { exec: 'command=true&stdout=true', attach: 'stdout=true', portforward: 'ports=80' };
+/** The queries of the subresources that connect to something. They have no dry run, and nothing here has an address. */
+const CONNECTIONS: Headers = { proxy: '', exec: 'command=true&stdout=true', attach: 'stdout=true', portforward: 'ports=80' };
 
 const merged = (object: Loose, ...patches: Loose[]): Loose =>
   patches.reduce((result, patch) => applyMergePatch(result, structuredClone(patch)), structuredClone(object));
@@ -131,12 +132,12 @@ function urlOf(resource: Resource, request: ObjectRequest): string {
   const base = watchPath === undefined ? resource.base : `${resource.base}/watch`;
   const rest = isCollection && watchPath !== 'object' ? [] : [name, subresource];
   const query = [
-    verb in METHODS && !isReal && 'dryRun=All',
+    verb in METHODS && !isReal && !(subresource in CONNECTIONS) && 'dryRun=All',
     request.patch === 'apply' && 'fieldManager=drawn&force=true',
     verb === 'list' && 'limit=1',
     verb === 'watch' && 'watch=true&sendInitialEvents=false&resourceVersionMatch=NotOlderThan',
     selector && `fieldSelector=${encodeURIComponent(selector)}`,
-    QUERIES[subresource],
+    CONNECTIONS[subresource],
   ];
   return `${pathOf({ ...resource, base }, namespace, ...rest)}?${query.filter(Boolean).join('&')}`;
 }
