@@ -31,7 +31,8 @@ export const KNOWN: readonly Known[] = [
   },
   {
     line: /^Access .*=> fails: \w+ \S+resourceclaims\/status where the judge says forbidden \[422 /,
-    reason: 'Both servers refuse an invalid status of a claim. kube-apiserver also names the permissions that it would take.',
+    reason:
+      'Both servers refuse an invalid status of a claim. kube-apiserver also names the permissions that it would take.',
   },
   {
     line: /=> (accepts: 0 |code: .*, not 0 )/,

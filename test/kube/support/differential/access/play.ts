@@ -29,7 +29,12 @@ const METHODS: Headers = {
 };
 const PATCH_TYPES = { json: JSON_PATCH, merge: MERGE, strategic: STRATEGIC, apply: APPLY };
 /** The queries of the subresources that connect to something. They have no dry run, and nothing here has an address. */
-const CONNECTIONS: Headers = { proxy: '', exec: 'command=true&stdout=true', attach: 'stdout=true', portforward: 'ports=80' };
+const CONNECTIONS: Headers = {
+  proxy: '',
+  exec: 'command=true&stdout=true',
+  attach: 'stdout=true',
+  portforward: 'ports=80',
+};
 
 const merged = (object: Loose, ...patches: Loose[]): Loose =>
   patches.reduce((result, patch) => applyMergePatch(result, structuredClone(patch)), structuredClone(object));

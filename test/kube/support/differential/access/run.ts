@@ -88,10 +88,11 @@ export async function compareAccess(count: number, seed: number): Promise<Report
 }
 
 export async function recordAccess(): Promise<void> {
-  const judge = await Server.judge();
+  // The draws follow Keel's discovery, since the gate has no other.
+  const [judge, ours] = await Promise.all([Server.judge(), Server.keel().then(setScene)]);
   const roles = await readDefaultRoles(judge);
   const scene = await setScene(judge);
-  const trials = drawTrials(scene, SAMPLE.count, SAMPLE.seed);
+  const trials = drawTrials(ours, SAMPLE.count, SAMPLE.seed);
   const letters = (await play(judge, scene, trials)).map(({ verdict }) => LETTERS[verdict]).join('');
   const record: Recorded = {
     version: (await judge.call('GET', '/version')).body.gitVersion,
