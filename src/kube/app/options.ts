@@ -110,7 +110,7 @@ export interface KubeOptions {
   readonly controllerProgram?: URL;
   /** --leader-elect-lease-duration, --leader-elect-renew-deadline, --leader-elect-retry-period. */
   readonly leaderElection?: LeaseTiming;
-  /** --node-monitor-grace-period: a node without a heartbeat for this long is lost, ms. Default 40 s. */
+  /** --node-monitor-grace-period: a node without a heartbeat for this long is lost, ms. Default 50 s. */
   readonly nodeGraceMs?: number;
   /** --node-status-update-frequency: heartbeat interval of nodes in this process, ms. Default 10 s. */
   readonly nodeStatusMs?: number;

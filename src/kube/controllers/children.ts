@@ -4,7 +4,8 @@ import type { KubeObject } from '../api/object.js';
 import type { LabelSelector } from '../api/selectors/label-selector.js';
 import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import type { ControllerContext, Expectations, Informer, Source } from '../kit/index.js';
-import { claim, controllerOf, keyOf } from '../kit/index.js';
+import { claim, controllerOf, isControlledBy, keyOf, orNull } from '../kit/index.js';
+import type { Failures } from './failures.js';
 import { semanticallyEqual } from './semantic-equality.js';
 
 export interface ChildrenOptions<O extends KubeObject = KubeObject, C extends KubeObject = KubeObject> {
@@ -48,19 +49,29 @@ export class Children<O extends KubeObject = KubeObject, C extends KubeObject = 
 
   /**
    * Returns the owner's children. Adopts matching orphans, and releases children that its selector no longer matches.
+   * An orphan whose adoption has failed counts as a child: the next attempt adopts it, so it must not be replaced.
    * @param isMember further condition for a child, besides the selector
    */
-  claim(owner: O, isMember: (child: C) => boolean = () => true): Promise<C[]> {
+  async claim(owner: O, failures: Failures, isMember: (child: C) => boolean = () => true): Promise<C[]> {
     const { client } = this.#context;
     const { children, owners } = this.#options;
     const { namespace = '', name = '' } = owner.metadata;
-    return claim({
-      owner,
-      children: this.candidates(owner),
-      matches: (child) => this.#matches(owner, child) && isMember(child),
-      childClient: client.resource(children.gvr),
-      readOwner: () => client.resource(owners.gvr).get(namespace, name),
-    });
+    const matches = (child: C): boolean => this.#matches(owner, child) && isMember(child);
+    const childClient = client.resource(children.gvr);
+    let liveOwner: Promise<O> | undefined;
+    const readOwner = () => (liveOwner ??= client.resource(owners.gvr).get(namespace, name));
+    const claimed: C[] = [];
+    for (const child of this.candidates(owner)) {
+      const isWanted = matches(child);
+      const isSettled = isWanted === isControlledBy(child, owner);
+      const written = isSettled
+        ? undefined
+        : await failures.keep(claim({ owner, children: [child], matches, childClient, readOwner }));
+      claimed.push(...(written ?? (isWanted ? [child] : [])));
+    }
+    // An owner that could not be read may be gone, and then the orphans are not its children.
+    if (liveOwner !== undefined) await orNull(liveOwner);
+    return claimed;
   }
 
   follow(add: (ownerKey: string) => void): () => void {

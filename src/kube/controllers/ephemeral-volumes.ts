@@ -13,6 +13,7 @@ import {
   PODS,
   runController,
 } from '../kit/index.js';
+import { tryAll } from './failures.js';
 import { isTerminating } from './pods.js';
 
 const BY_CLAIM = 'ephemeral-claim';
@@ -65,14 +66,14 @@ export const startEphemeralVolumes: StartController = (context) => {
     async sync(key) {
       const pod = lookUp(pods, key);
       if (pod === undefined || isTerminating(pod)) return;
-      for (const [volume, template] of templatesOf(pod)) {
+      await tryAll(templatesOf(pod), async ([volume, template]) => {
         try {
           await provide(pod, volume, template);
         } catch (err) {
           events.event(pod, 'Warning', 'FailedBinding', `ephemeral volume ${volume}: ${(err as Error).message}`);
           throw err;
         }
-      }
+      });
     },
   });
 };

@@ -3,13 +3,18 @@
  * deletion.
  */
 
+import type { Namespace } from '../api/api-types.js';
+import { FOREGROUND_FINALIZER, ORPHAN_FINALIZER } from '../api/metadata-validation.js';
 import type { Remaining } from '../api/namespace-conditions.js';
 import { namespaceConditions } from '../api/namespace-conditions.js';
+import type { KubeObject } from '../api/object.js';
 import type { ServedResource } from '../kit/discovery.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
-import { isNotFound, keyOf, NAMESPACES, on, orNull, PODS, runController } from '../kit/index.js';
+import { isNotFound, keyOf, NAMESPACES, on, orNull, PODS } from '../kit/index.js';
+import { runDuties, tryAll } from './failures.js';
 import { isTerminating } from './pods.js';
+import { deleteSeen } from './seen-objects.js';
 import { hiddenResources } from './unreadable.js';
 import { writeStatus } from './write-status.js';
 
@@ -17,18 +22,14 @@ const FINALIZER = 'kubernetes';
 /** Interval in ms between checks while pods end gracefully or objects wait for their finalizers. */
 const LOOK_AGAIN_MS = 500;
 const LOOK_AGAIN_MAX_MS = 15_000;
-/** Longest backoff after a failed attempt, in ms. */
-const RETRY_MAX_MS = 60_000;
 const NAME = 'namespace-controller';
 const WORKERS = 5;
 
 export const startNamespaces: StartController = (context) => {
   const namespaces = context.informers.of(NAMESPACES);
   const pods = context.informers.of(PODS);
-  const queue = context.queue(NAME);
-  return runController(context, {
+  return runDuties(context, {
     name: NAME,
-    queue,
     sources: [
       on(namespaces, (namespace) => (isTerminating(namespace) ? [keyOf(namespace)] : [])),
       on(pods, ({ metadata: { namespace = '' } }, { isDeleted }) => {
@@ -37,12 +38,7 @@ export const startNamespaces: StartController = (context) => {
       }),
     ],
     workers: WORKERS,
-    sync: (name) =>
-      finalize(context, name).catch((err) => {
-        // Of this time and the queue's own backoff, the earlier one counts.
-        queue.addAfter(name, RETRY_MAX_MS);
-        throw err;
-      }),
+    sync: (name) => finalize(context, name),
   });
 };
 
@@ -53,7 +49,7 @@ async function finalize(context: ControllerContext, name: string): Promise<numbe
   if (namespace?.metadata.deletionTimestamp === undefined) return undefined;
   const finalizers = namespace.spec?.finalizers ?? [];
   if (finalizers.includes(FINALIZER)) {
-    const remaining = await empty(context, name);
+    const remaining = await empty(context, namespace);
     const failures = [...remaining.errors, ...remaining.undiscovered];
     if (failures.length > 0 || remaining.counts.size > 0) {
       const conditions = namespaceConditions(remaining, namespace.status?.conditions ?? [], context.clock.now());
@@ -69,11 +65,11 @@ async function finalize(context: ControllerContext, name: string): Promise<numbe
   const still = await orNull(client.get('', name));
   if (still === null || still.metadata.uid !== namespace.metadata.uid) return undefined;
   const isHeld = (still.spec?.finalizers ?? []).length > 0 || (still.metadata.finalizers ?? []).length > 0;
-  if (!isHeld) await orNull(client.delete('', name, { preconditions: { uid: still.metadata.uid ?? '' } }));
+  if (!isHeld) await deleteSeen(client, still);
   return undefined;
 }
 
-async function empty(context: ControllerContext, namespace: string): Promise<Remaining> {
+async function empty(context: ControllerContext, namespace: Namespace): Promise<Remaining> {
   const { resources, failures } = await discoverResources(context.client);
   const remaining: Remaining = {
     counts: new Map(),
@@ -83,36 +79,44 @@ async function empty(context: ControllerContext, namespace: string): Promise<Rem
     grace: 0,
   };
   const deletable = resources.filter(
-    ({ namespaced, verbs }) =>
-      namespaced && verbs.includes('list') && (verbs.includes('deletecollection') || verbs.includes('delete')),
+    ({ namespaced, verbs }) => namespaced && verbs.includes('list') && verbs.includes('delete'),
   );
   // Pods go first, so that none outlives its NetworkPolicy or its Secrets.
   const pods = deletable.find(({ gvr }) => gvr.group === '' && gvr.plural === 'pods');
-  if (pods !== undefined) await emptyResource(context, pods, namespace, remaining);
-  const others = remaining.counts.size > 0 ? [] : deletable.filter((resource) => resource !== pods);
+  if (pods !== undefined && (await emptyResource(context, pods, namespace, remaining))) return remaining;
+  const others = deletable.filter((resource) => resource !== pods);
   await Promise.all(others.map((resource) => emptyResource(context, resource, namespace, remaining)));
   return remaining;
 }
 
+/**
+ * Deletes the objects one by one. A deletion of the collection could name no uid, and would empty a new namespace of the
+ * same name.
+ * @returns whether objects are left whose deletion has not failed
+ */
 async function emptyResource(
   context: ControllerContext,
-  { gvr, verbs }: ServedResource,
-  namespace: string,
+  { gvr }: ServedResource,
+  namespace: Namespace,
   remaining: Remaining,
-): Promise<void> {
+): Promise<boolean> {
   const client = context.client.resource(gvr);
+  const { name = '', uid } = namespace.metadata;
   try {
-    const before = await client.list(namespace, { placeholders: true });
-    if (before.items.length === 0) return;
-    const propagationPolicy = 'Background';
-    if (verbs.includes('deletecollection')) await client.deleteCollection(namespace, { propagationPolicy });
-    else {
-      for (const { metadata } of before.items) {
-        await orNull(client.delete(namespace, metadata.name ?? '', { propagationPolicy }));
-      }
-    }
-    const { items } = await client.list(namespace);
-    if (items.length === 0) return;
+    const before = await client.list(name, { placeholders: true });
+    if (before.items.length === 0) return false;
+    // If the namespace is still the same after the list, the listed objects are its own.
+    if ((await context.client.resource(NAMESPACES).get('', name)).metadata.uid !== uid) return false;
+    const failed = new Map<string | undefined, string>();
+    await tryAll(before.items.filter(needsDeletion), (object) =>
+      deleteSeen(client, object, { propagationPolicy: 'Background' }).catch((err: Error) =>
+        failed.set(object.metadata.uid, err.message),
+      ),
+    );
+    // Always the same one of the errors, or the conditions would change with each attempt.
+    remaining.errors.push(...[...failed.values()].sort().slice(0, 1));
+    const { items } = await client.list(name);
+    if (items.length === 0) return false;
     // Core resources end in a dot, as in Kubernetes' conditions: `pods.`.
     remaining.counts.set(`${gvr.plural}.${gvr.group}`, items.length);
     for (const { metadata } of items) {
@@ -121,8 +125,18 @@ async function emptyResource(
         remaining.finalizers.set(finalizer, (remaining.finalizers.get(finalizer) ?? 0) + 1);
       }
     }
+    return items.some(({ metadata }) => !failed.has(metadata.uid));
   } catch (err) {
-    // Not found: the resource was removed just now, with its objects.
+    // Not found: the resource or the namespace was removed just now, with its objects.
     if (!isNotFound(err)) remaining.errors.push((err as Error).message);
+    return false;
   }
+}
+
+/** A second deletion helps only an object that waits for nothing, or for its dependents. */
+function needsDeletion(object: KubeObject): boolean {
+  const { finalizers = [], deletionGracePeriodSeconds } = object.metadata;
+  if (!isTerminating(object)) return true;
+  if (deletionGracePeriodSeconds) return false;
+  return finalizers.length === 0 || finalizers.includes(FOREGROUND_FINALIZER) || finalizers.includes(ORPHAN_FINALIZER);
 }

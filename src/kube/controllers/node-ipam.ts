@@ -2,7 +2,8 @@
 
 import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/ip.js';
 import type { StartController } from '../kit/index.js';
-import { keyOf, NODES, on, orNull, runController } from '../kit/index.js';
+import { keyOf, NODES, on, runController } from '../kit/index.js';
+import { patchSeen } from './seen-objects.js';
 
 const NODE_BITS = 24;
 
@@ -87,9 +88,7 @@ export const nodeIpam =
           events.event(node, 'Normal', 'CIDRNotAvailable', `Node ${name} status is now: CIDRNotAvailable`);
           throw new Error('no range of pod addresses is left');
         }
-        const body = { spec: { podCIDR: range, podCIDRs: [range] }, metadata: { uid: node.metadata.uid ?? '' } };
-        const changed = await orNull(context.client.resource(NODES).patch('', name, 'merge', body));
-        if (changed === null) pool.releaseOf(name);
+        await patchSeen(context.client.resource(NODES), node, 'merge', { spec: { podCIDR: range, podCIDRs: [range] } });
       },
     });
   };

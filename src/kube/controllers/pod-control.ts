@@ -3,25 +3,28 @@
 import type { Pod, PodTemplateSpec } from '../api/api-types.js';
 import type { KubeObject } from '../api/object.js';
 import type { ControllerContext, Draft, EventRecorder, Informer, ResourceClient, Source } from '../kit/index.js';
-import {
-  controllerRef,
-  Expectations,
-  isConflict,
-  isNamespaceTerminating,
-  isNotFound,
-  keyOf,
-  on,
-  PODS,
-  slowStart,
-} from '../kit/index.js';
+import { controllerRef, Expectations, isNamespaceTerminating, keyOf, on, PODS } from '../kit/index.js';
+import type { Failures } from './failures.js';
+import { tryAll } from './failures.js';
+import { Rejections } from './rejections.js';
+import { deleteSeen } from './seen-objects.js';
 
 /** An informer that lists again never reports a pod that came and went meanwhile, so an owner that waits for pods also polls. */
 export const RECHECK_MS = 60_000;
+
+export interface PodChanges {
+  readonly create: readonly Draft<Pod>[];
+  readonly remove: readonly Pod[];
+  /** Returns what sets a pod apart, such as its node. Default: the pods are all alike. */
+  readonly placeOf?: (pod: Draft<Pod>) => string;
+  readonly beforeDelete?: (pod: Pod) => Promise<void>;
+}
 
 export class PodControl {
   readonly recorder: EventRecorder;
   /** Pods that `change` created or deleted, and the informer does not show yet. By key of the owner. */
   readonly expectations: Expectations;
+  readonly rejections = new Rejections();
   readonly #client: ResourceClient<Pod>;
 
   constructor(context: ControllerContext, recorder: EventRecorder) {
@@ -33,40 +36,44 @@ export class PodControl {
   /** Queues changed owners, and expects nothing more of deleted ones: a new one may get the same name. */
   ownersFrom(owners: Informer): Source {
     return on(owners, (owner, { isDeleted }) => {
-      if (isDeleted) this.expectations.forget(keyOf(owner));
+      if (isDeleted) {
+        this.expectations.forget(keyOf(owner));
+        this.rejections.forget(keyOf(owner));
+      }
       return [keyOf(owner)];
     });
   }
 
-  /** Creates and deletes many pods, and expects that the informer will show it. */
+  /** Creates and deletes many pods, and expects that the informer will show it. @returns the numbers of successes */
   async change(
     owner: KubeObject,
-    create: readonly Draft<Pod>[],
-    remove: readonly Pod[],
-    beforeDelete?: (pod: Pod) => Promise<void>,
-  ): Promise<{ readonly created: number /** First one, or null. */; readonly error: Error | null }> {
-    if (create.length + remove.length === 0) return { created: 0, error: null };
+    { create, remove, placeOf = () => '', beforeDelete }: PodChanges,
+    failures: Failures,
+  ): Promise<{ readonly created: number; readonly removed: number }> {
+    if (create.length + remove.length === 0) return { created: 0, removed: 0 };
     const key = keyOf(owner);
     this.expectations.expect(key, create.length, remove.map(keyOf));
-    const removals = Promise.allSettled(
-      remove.map(async (pod) => {
-        let isGoing = false;
-        try {
-          await beforeDelete?.(pod);
-          isGoing = await this.delete(owner, pod);
-        } finally {
-          if (!isGoing) this.expectations.deleted(key, keyOf(pod));
-        }
-      }),
-    );
+    let removed = 0;
+    const removeOne = async (pod: Pod): Promise<void> => {
+      let isGoing = false;
+      try {
+        await beforeDelete?.(pod);
+        isGoing = await this.delete(owner, pod);
+        removed++;
+      } finally {
+        if (!isGoing) this.expectations.deleted(key, keyOf(pod));
+      }
+    };
+    const removals = failures.keep(tryAll(remove, (pod) => this.rejections.note(key, placeOf(pod), removeOne(pod))));
     let vain = 0;
-    const { done, error } = await slowStart(create.length, async (i) => {
-      if ((await this.create(owner, create[i]!)) === null) vain++;
-    });
+    const createOne = async (pod: Draft<Pod>): Promise<void> => {
+      if ((await this.create(owner, pod)) === null) vain++;
+    };
+    const created = await this.rejections.write(key, create, placeOf, createOne, failures);
     // Pods that failed or were not tried will not appear, nor those refused by a namespace that is being deleted.
-    this.expectations.added(key, create.length - done + vain);
-    const failed = (await removals).find((result) => result.status === 'rejected');
-    return { created: done, error: (error ?? failed?.reason ?? null) as Error | null };
+    this.expectations.added(key, create.length - created + vain);
+    await removals;
+    return { created, removed };
   }
 
   /**
@@ -85,16 +92,13 @@ export class PodControl {
     }
   }
 
-  /** Deletes the pod with this uid, never another of the same name. @returns false if it was already gone */
+  /** @returns false if the pod was gone already */
   async delete(owner: KubeObject, pod: Pod): Promise<boolean> {
-    const { namespace = '', name = '', uid = '' } = pod.metadata;
     try {
-      await this.#client.delete(namespace, name, { preconditions: { uid } });
-      this.recorder.event(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${name}`);
-      return true;
+      const wasThere = await deleteSeen(this.#client, pod);
+      if (wasThere) this.recorder.event(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${pod.metadata.name}`);
+      return wasThere;
     } catch (err) {
-      // On a conflict another pod has the name: this one is gone as well.
-      if (isNotFound(err) || isConflict(err)) return false;
       this.recorder.event(owner, 'Warning', 'FailedDelete', `Error deleting: ${(err as Error).message}`);
       throw err;
     }

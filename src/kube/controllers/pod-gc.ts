@@ -6,9 +6,11 @@
 import type { Node, Pod } from '../api/api-types.js';
 import { withCondition } from '../api/conditions.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
-import { keyOf, NODES, orNull, PODS, reads, runController } from '../kit/index.js';
+import { keyOf, NODES, orNull, PODS, reads } from '../kit/index.js';
+import { runDuties, tryAll } from './failures.js';
 import { isNodeReady } from './node-lifecycle/pace.js';
 import { byAge, isFinished, isTerminating } from './pods.js';
+import { deleteSeen, patchSeen } from './seen-objects.js';
 
 const NAME = 'pod-garbage-collector-controller';
 const EVERY_MS = 20_000;
@@ -30,34 +32,35 @@ export const startPodGc: StartController = (context) => {
   /** Missing nodes that pods name, with the time when that was noticed. */
   const missing = new Map<string, number>();
 
-  async function collect(): Promise<void> {
+  /** Returns the nodes that pods name, and that have been missing for the whole quarantine. */
+  function longMissing(all: readonly Pod[]): string[] {
     const now = clock.now();
-    const all = pods.list();
-    const over = all.filter((pod) => isFinished(pod) && !isTerminating(pod)).sort(byAge);
-    for (const pod of over.slice(0, Math.max(0, over.length - TERMINATED_MAX))) await remove(context, pod);
-    const named = new Set(all.map((pod) => pod.spec.nodeName ?? '').filter((name) => name !== ''));
-    for (const name of missing.keys()) if (!named.has(name) || nodes.get('', name)) missing.delete(name);
-    for (const name of named) {
-      if (nodes.get('', name) !== undefined) continue;
-      const since = missing.get(name) ?? now;
-      missing.set(name, since);
-      if (now - since < QUARANTINE_MS || (await orNull(client.resource(NODES).get('', name))) !== null) continue;
-      for (const pod of all.filter((each) => each.spec.nodeName === name)) await remove(context, pod, NODE_GONE);
-    }
-    // No kubelet will confirm the end of these pods.
-    for (const pod of all.filter(isTerminating)) {
-      if (!pod.spec.nodeName || isOutOfService(nodes.get('', pod.spec.nodeName))) await remove(context, pod);
-    }
+    const named = new Set(all.map((pod) => pod.spec.nodeName ?? '').filter((name) => name && !nodes.get('', name)));
+    for (const name of missing.keys()) if (!named.has(name)) missing.delete(name);
+    for (const name of named) if (!missing.has(name)) missing.set(name, now);
+    return [...missing].filter(([, since]) => now - since >= QUARANTINE_MS).map(([name]) => name);
   }
 
   const queue = context.queue(NAME);
   queue.addAfter('all', EVERY_MS);
-  return runController(context, {
+  return runDuties(context, {
     name: NAME,
     queue,
     sources: [reads(pods), reads(nodes)],
-    async sync() {
-      await collect();
+    async sync(_, failures) {
+      const removeAll = (victims: readonly Pod[], why?: typeof NODE_GONE) =>
+        failures.keep(tryAll(victims, (pod) => remove(context, pod, why)));
+      const all = pods.list();
+      const over = all.filter((pod) => isFinished(pod) && !isTerminating(pod)).sort(byAge);
+      await removeAll(over.slice(0, Math.max(0, over.length - TERMINATED_MAX)));
+      for (const name of longMissing(all)) {
+        if ((await failures.keep(orNull(client.resource(NODES).get('', name)))) !== null) continue;
+        const stranded = all.filter((pod) => pod.spec.nodeName === name);
+        await removeAll(stranded, NODE_GONE);
+      }
+      // No kubelet will confirm the end of these pods.
+      const hasNoKubelet = ({ spec }: Pod) => !spec.nodeName || isOutOfService(nodes.get('', spec.nodeName));
+      await removeAll(all.filter(isTerminating).filter(hasNoKubelet));
       return EVERY_MS;
     },
   });
@@ -70,7 +73,7 @@ function isOutOfService(node: Node | undefined): boolean {
 
 /** Deletes a pod at once. It is marked as failed first, so that controllers that count pods see its end. */
 async function remove({ client, clock, log }: ControllerContext, pod: Pod, why?: typeof NODE_GONE): Promise<void> {
-  const { namespace = '', name = '', uid = '' } = pod.metadata;
+  const pods = client.resource(PODS);
   if (!isFinished(pod)) {
     const observedGeneration = pod.metadata.generation ?? 0;
     const conditions =
@@ -78,12 +81,10 @@ async function remove({ client, clock, log }: ControllerContext, pod: Pod, why?:
       withCondition(pod.status.conditions ?? [], { ...why, observedGeneration }, clock.now()).map((each) => ({
         ...each,
       }));
-    const body = {
-      metadata: { uid },
-      status: { phase: 'Failed', observedGeneration, ...(conditions && { conditions }) },
-    };
-    await orNull(client.resource(PODS).patch(namespace, name, 'merge', body, { subresource: 'status' }));
+    const status = { phase: 'Failed', observedGeneration, ...(conditions && { conditions }) };
+    await patchSeen(pods, pod, 'merge', { status }, { subresource: 'status' });
   }
-  log.info('pod deleted by the garbage collector', { pod: keyOf(pod) });
-  await orNull(client.resource(PODS).delete(namespace, name, { gracePeriodSeconds: 0, preconditions: { uid } }));
+  if (await deleteSeen(pods, pod, { gracePeriodSeconds: 0 })) {
+    log.info('pod deleted by the garbage collector', { pod: keyOf(pod) });
+  }
 }

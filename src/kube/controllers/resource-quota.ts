@@ -54,6 +54,7 @@ export const startResourceQuotas: StartController = (context) => {
       settling.delete(key);
       if (quota === undefined) return undefined;
       const objects = await counted.list(namespace, countedKinds(quota));
+      if (objects === undefined) return undefined;
       const status = recount(quota, objects, context.clock.now());
       for (const resource of Object.keys(status.used)) {
         // Without an unreadable object the count would be too low, so the usage stays as admission has charged it.
@@ -102,8 +103,11 @@ class CountedObjects {
     this.#onChange = onChange;
   }
 
-  /** Lists the objects of a namespace. Kinds that the server does not have are left out. */
-  async list(namespace: string, kinds: readonly ResourceName[]): Promise<(readonly [ResourceName, KubeObject[]])[]> {
+  /**
+   * Lists the objects of a namespace. Kinds that the server does not have are left out.
+   * @returns undefined until all kinds have their first list. To wait for that would hold up all other quotas.
+   */
+  async list(namespace: string, kinds: readonly ResourceName[]) {
     const missing = kinds.filter((kind) => !this.#informers.has(`${kind.group}/${kind.plural}`));
     if (missing.length > 0) {
       const { resources } = await discoverResources(this.#context.client);
@@ -112,7 +116,7 @@ class CountedObjects {
     const found: (readonly [ResourceName, KubeObject[]])[] = [];
     for (const kind of kinds) {
       const informer = this.#informers.get(`${kind.group}/${kind.plural}`);
-      await informer?.whenSynced();
+      if (informer?.synced === false) return undefined;
       if (informer !== undefined) found.push([kind, informer.list(namespace)]);
     }
     return found;
@@ -131,6 +135,7 @@ class CountedObjects {
     const informer = this.#context.informers.of(gvr);
     const tell = ({ metadata }: KubeObject, delayMs: number) => this.#onChange(metadata.namespace ?? '', gvr, delayMs);
     this.#informers.set(`${gvr.group}/${gvr.plural}`, informer);
+    if (!informer.synced) void informer.whenSynced().then(() => this.#onChange('', gvr, 0));
     this.#unfollow.push(
       informer.onChange({
         add: (object) => tell(object, CREATED_MS),

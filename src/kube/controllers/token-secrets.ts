@@ -4,10 +4,11 @@
  * manually created tokens.
  */
 
-import type { Secret } from '../api/api-types.js';
+import type { Secret, ServiceAccount } from '../api/api-types.js';
 import type { StartController } from '../kit/index.js';
 import { keyOf, on, orNull, runController, SECRETS, SERVICE_ACCOUNTS, splitKey } from '../kit/index.js';
 import { isTerminating } from './pods.js';
+import { deleteSeen } from './seen-objects.js';
 
 const TYPE = 'kubernetes.io/service-account-token';
 const NAME = 'kubernetes.io/service-account.name';
@@ -22,14 +23,17 @@ export function tokenSecrets(ca: string): StartController {
     const accounts = context.informers.of(SERVICE_ACCOUNTS);
     const client = context.client.resource(SECRETS);
 
-    async function tokenFor({ metadata }: Secret, account: string): Promise<string> {
+    async function tokenFor({ metadata }: Secret, account: ServiceAccount): Promise<string> {
       const { namespace = '', name = '', uid = '' } = metadata;
       const boundObjectRef = { apiVersion: 'v1', kind: 'Secret', name, uid };
-      const answer = await context.client.resource(SERVICE_ACCOUNTS).post(namespace, account, 'token', {
-        apiVersion: 'authentication.k8s.io/v1',
-        kind: 'TokenRequest',
-        spec: { expirationSeconds: SECONDS, boundObjectRef },
-      });
+      const answer = await context.client
+        .resource(SERVICE_ACCOUNTS)
+        .post(namespace, account.metadata.name ?? '', 'token', {
+          apiVersion: 'authentication.k8s.io/v1',
+          kind: 'TokenRequest',
+          metadata: { uid: account.metadata.uid },
+          spec: { expirationSeconds: SECONDS, boundObjectRef },
+        });
       return answer.status.token;
     }
 
@@ -46,18 +50,18 @@ export function tokenSecrets(ca: string): StartController {
         const { namespace, name } = splitKey(key);
         const secret = secrets.get(namespace, name);
         if (secret === undefined || isTerminating(secret)) return;
-        const { annotations = {}, uid = '' } = secret.metadata;
+        const { annotations = {} } = secret.metadata;
         const account = await orNull(context.client.resource(SERVICE_ACCOUNTS).get(namespace, accountOf(secret)));
         // The service account was deleted, or replaced by another of the same name.
         if (account === null || (annotations[UID] ?? account.metadata.uid) !== account.metadata.uid) {
-          await orNull(client.delete(namespace, name, { preconditions: { uid } }));
+          await deleteSeen(client, secret, { ifUnchanged: true });
           return;
         }
         const { data = {} } = secret;
         const wanted: Record<string, string> = {
           'ca.crt': base64(ca),
           namespace: base64(namespace),
-          token: data.token || base64(await tokenFor(secret, accountOf(secret))),
+          token: data.token || base64(await tokenFor(secret, account)),
         };
         const isWhole = Object.entries(wanted).every(([field, value]) => data[field] === value);
         if (isWhole && annotations[UID] !== undefined) return;

@@ -4,6 +4,7 @@ import type { Job } from '../api/api-types.js';
 import { conditionOf } from '../api/conditions.js';
 import type { StartController } from '../kit/index.js';
 import { JOBS, keyOf, on, orNull, runController, splitKey } from '../kit/index.js';
+import { deleteSeen } from './seen-objects.js';
 
 /** Returns when the Job is to be deleted in ms, or undefined if it may stay. */
 export function expiryOf(job: Job): number | undefined {
@@ -31,9 +32,7 @@ export const startTtlAfterFinished: StartController = (context) => {
       if (job === null || at === undefined) return undefined;
       const wait = at - clock.now();
       if (wait > 0) return wait;
-      const { uid = '', resourceVersion = '' } = job.metadata;
-      const preconditions = { uid, resourceVersion };
-      await orNull(client.delete(namespace, name, { propagationPolicy: 'Foreground', preconditions }));
+      await deleteSeen(client, job, { propagationPolicy: 'Foreground', ifUnchanged: true });
       return undefined;
     },
   });

@@ -236,7 +236,7 @@ export const kubeFlags: readonly Flag[] = [
   duration('leader-elect-retry-period', '2s', LOOPS, 'Time between two attempts to become leader or to renew.'),
   duration(
     'node-monitor-grace-period',
-    '40s',
+    '50s',
     LOOPS,
     'Time after which a silent node is not ready; several times --node-status-update-frequency.',
   ),

@@ -2,7 +2,8 @@
 import type { CertificateSigningRequest } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
 import type { StartController } from '../../kit/index.js';
-import { on, orNull, runController, SIGNING_REQUESTS } from '../../kit/index.js';
+import { on, runController, SIGNING_REQUESTS } from '../../kit/index.js';
+import { deleteSeen } from '../seen-objects.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -24,10 +25,7 @@ export const startCertificateCleaner: StartController = (context) => {
       if (request === undefined) return undefined;
       const left = expiryOf(request) - context.clock.now();
       if (left > 0) return left;
-      const { uid = '', resourceVersion = '' } = request.metadata;
-      await orNull(
-        context.client.resource(SIGNING_REQUESTS).delete('', name, { preconditions: { uid, resourceVersion } }),
-      );
+      await deleteSeen(context.client.resource(SIGNING_REQUESTS), request, { ifUnchanged: true });
       return undefined;
     },
   });

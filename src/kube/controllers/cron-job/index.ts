@@ -2,7 +2,8 @@
 import type { CronJob } from '../../api/api-types.js';
 import { parseSchedule } from '../../api/cron/schedule.js';
 import type { StartController } from '../../kit/index.js';
-import { CRON_JOBS, controllerOf, JOBS, keyOf, on, runController } from '../../kit/index.js';
+import { CRON_JOBS, controllerOf, JOBS, keyOf, on } from '../../kit/index.js';
+import { runDuties } from '../failures.js';
 import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
 import { CronJobSync, nextRun } from './sync.js';
@@ -19,7 +20,7 @@ export const startCronJobs: StartController = (context) => {
   const events = context.recorder(NAME);
   const queue = context.queue(NAME);
   const waitFor = (time: number) => Math.max(0, time - clock.now()) + LATE_MS;
-  return runController(context, {
+  return runDuties(context, {
     name: NAME,
     queue,
     sources: [
@@ -38,20 +39,18 @@ export const startCronJobs: StartController = (context) => {
       ),
     ],
     workers: 5,
-    async sync(key) {
+    async sync(key, failures) {
       const cron = written.get(key);
       if (cron === undefined) return undefined;
-      const sync = new CronJobSync({ client, clock, events }, cron, jobs.byIndex('owner', cron.metadata.uid ?? ''));
-      try {
-        const next = await sync.run();
-        return next === undefined ? undefined : waitFor(next);
-      } finally {
-        const { status } = sync;
-        if (!sameStatus(cron.status, status)) {
-          const { namespace = '' } = cron.metadata;
-          written.put(await client.resource(CRON_JOBS).update(namespace, { ...cron, status }, 'status'));
-        }
+      const children = jobs.byIndex('owner', cron.metadata.uid ?? '');
+      const sync = new CronJobSync({ client, clock, events, failures }, cron, children);
+      const next = await failures.keep(sync.run());
+      const { status } = sync;
+      if (!sameStatus(cron.status, status)) {
+        const update = client.resource(CRON_JOBS).update(cron.metadata.namespace ?? '', { ...cron, status }, 'status');
+        await failures.keep(update.then((stored) => written.put(stored)));
       }
+      return next === undefined ? undefined : waitFor(next);
     },
   });
 };

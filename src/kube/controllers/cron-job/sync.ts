@@ -15,7 +15,10 @@ import {
   JOBS,
   orNull,
 } from '../../kit/index.js';
+import type { Failures } from '../failures.js';
+import { tryAll } from '../failures.js';
 import { isTerminating } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 
 const MISSED_MAX = 100;
 const SCHEDULED_AT = 'batch.kubernetes.io/cronjob-scheduled-timestamp';
@@ -24,6 +27,7 @@ export interface CronJobParts {
   readonly client: ApiClient;
   readonly clock: KubeClock;
   readonly events: EventRecorder;
+  readonly failures: Failures;
 }
 
 /** Syncs one CronJob with its Jobs. */
@@ -51,7 +55,7 @@ export class CronJobSync {
   async run(): Promise<number | undefined> {
     try {
       await this.#reconcile();
-      await this.#clean();
+      await this.#parts.failures.keep(tryAll(this.#surplus(), (job) => this.#remove(job.metadata)));
       return await this.#schedule();
     } finally {
       if (this.#active.length > 0) this.status.active = this.#active;
@@ -86,35 +90,32 @@ export class CronJobSync {
       const { lastSuccessfulTime = '' } = this.status;
       if (isComplete && ended !== undefined && lastSuccessfulTime < ended) this.status.lastSuccessfulTime = ended;
     }
-    for (const ref of this.#active) {
-      if (this.#children.some((job) => job.metadata.uid === ref.uid)) continue;
+    const dropIfMissing = async (ref: ObjectReference): Promise<void> => {
+      if (this.#children.some((job) => job.metadata.uid === ref.uid)) return;
       const job = await orNull(this.#jobs.get(this.#namespace, ref.name ?? ''));
-      if (job?.metadata.uid === ref.uid) continue;
+      if (job?.metadata.uid === ref.uid) return;
       this.#active = this.#active.filter((other) => other !== ref);
       this.#recordEvent('MissingJob', `Active job went missing: ${ref.name}`);
-    }
+    };
+    await this.#parts.failures.keep(tryAll(this.#active, dropIfMissing));
   }
 
-  /** Deletes the oldest finished Jobs beyond the history limits. */
-  async #clean(): Promise<void> {
-    const { successfulJobsHistoryLimit, failedJobsHistoryLimit } = this.#cron.spec;
+  /** Returns the oldest finished Jobs beyond the history limits. */
+  #surplus(): Job[] {
+    const { successfulJobsHistoryLimit: Complete, failedJobsHistoryLimit: Failed } = this.#cron.spec;
     const startOf = (job: Job) => job.status.startTime ?? job.metadata.creationTimestamp ?? '';
-    for (const [type, limit] of Object.entries({
-      Complete: successfulJobsHistoryLimit,
-      Failed: failedJobsHistoryLimit,
-    })) {
-      if (limit === undefined || limit === null) continue;
+    return Object.entries({ Complete, Failed }).flatMap(([type, limit]) => {
       const over = this.#children.filter((job) => hasCondition(job, type) && !isTerminating(job));
       over.sort((a, b) => (startOf(a) < startOf(b) ? -1 : 1));
-      for (const job of over.slice(0, Math.max(0, over.length - limit))) await this.#remove(job.metadata);
-    }
+      return over.slice(0, Math.max(0, over.length - (limit ?? over.length)));
+    });
   }
 
   async #remove({ name = '', uid = '' }: { readonly name?: string; readonly uid?: string }): Promise<void> {
-    const query = { propagationPolicy: 'Background' as const, preconditions: { uid } };
-    const gone = await orNull(this.#jobs.delete(this.#namespace, name, query));
+    const metadata = { namespace: this.#namespace, name, uid };
+    const wasThere = await deleteSeen(this.#jobs, { metadata }, { propagationPolicy: 'Background' });
     this.#active = this.#active.filter((ref) => ref.uid !== uid);
-    if (gone !== null) this.#recordEvent('SuccessfulDelete', `Deleted job ${name}`);
+    if (wasThere) this.#recordEvent('SuccessfulDelete', `Deleted job ${name}`);
   }
 
   async #schedule(): Promise<number | undefined> {
@@ -131,7 +132,7 @@ export class CronJobSync {
     const now = this.#parts.clock.now();
     const due = this.#due(times, now);
     if (due !== undefined) {
-      if (spec.concurrencyPolicy === 'Replace') for (const ref of this.#active) await this.#remove(ref);
+      if (spec.concurrencyPolicy === 'Replace') await tryAll(this.#active, (ref) => this.#remove(ref));
       if (!(await this.#start(due))) return undefined;
     }
     return nextRun({ ...this.#cron, status: this.status }, times, now);

@@ -1,9 +1,11 @@
 /** DaemonSet controller: runs one pod on each eligible node. */
 
 import type { DaemonSet, Node, Pod } from '../../api/api-types.js';
-import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
-import { DAEMON_SETS, keyOf, lookUp, NODES, on, PODS, runController, soonest } from '../../kit/index.js';
+import type { Controller, ControllerContext, Draft, Informer, StartController } from '../../kit/index.js';
+import { DAEMON_SETS, keyOf, lookUp, NODES, on, PODS, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
+import type { Failures } from '../failures.js';
+import { runDuties } from '../failures.js';
 import { PodControl, RECHECK_MS } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { hashOf, REVISION_HASH, RevisionHistory } from '../revisions/history.js';
@@ -46,7 +48,7 @@ class DaemonSets {
 
   run(): Controller {
     const everySet = () => this.#sets.list().map(keyOf);
-    return runController(this.#context, {
+    return runDuties(this.#context, {
       name: NAME,
       sources: [
         this.#control.ownersFrom(this.#sets),
@@ -56,40 +58,39 @@ class DaemonSets {
         on(this.#nodes, (node, { old }) => (old !== undefined && isAlike(old, node) ? [] : everySet())),
       ],
       workers: WORKERS,
-      sync: (key) => this.#sync(key),
+      sync: (key, failures) => this.#sync(key, failures),
     });
   }
 
-  async #sync(key: string): Promise<number | undefined> {
+  async #sync(key: string, failures: Failures): Promise<number | undefined> {
     const set = lookUp(this.#sets, key);
     if (set === undefined) this.#forgetBackoff();
     if (set === undefined || isTerminating(set)) return undefined;
-    const { update, all, collisions } = await this.#history.sync(set);
+    const { update, all, collisions } = await this.#history.sync(set, failures);
     const hash = hashOf(update, REVISION_HASH);
-    const { expectations } = this.#control;
+    const { expectations, rejections } = this.#control;
     // Checked before the pods are listed: a pod that appears while others are adopted would be missing from the list.
     const act = expectations.fulfilled(key);
-    const pods = await this.#pods.claim(set);
+    const pods = await this.#pods.claim(set, failures);
     const now = this.#context.clock.now();
-    const input: PlanInput = { set, nodes: this.#nodes.list(), pods, hash, now };
+    // Otherwise an update would try the same node for ever, if a policy protects the pod there.
+    const nodes = rejections.inTurn(key, this.#nodes.list(), keyOf);
+    const input: PlanInput = { set, nodes, pods, hash, now };
     const waits = [nextAvailable(pods, set.spec.minReadySeconds, now)];
-    try {
-      if (act) {
-        const plan = placement(input);
-        const ended = plan.ended.map((pod) => ({ pod, wait: this.#waitFor(set, pod, now) }));
-        waits.push(...ended.map(({ wait }) => wait));
-        plan.remove.push(...ended.filter(({ wait }) => wait === 0).map(({ pod }) => pod));
-        await this.#carryOut(set, plan, hash);
-        // If creations or deletions are pending, leave the update to the next sync.
-        if (expectations.fulfilled(key)) {
-          await this.#carryOut(set, rolling(input), hash);
-          const used = new Set([hash, ...pods.map((pod) => pod.metadata.labels?.[REVISION_HASH] ?? '')]);
-          await this.#history.truncate(set, all, used);
-        }
+    if (act) {
+      const plan = placement(input);
+      const ended = plan.ended.map((pod) => ({ pod, wait: this.#waitFor(set, pod, now) }));
+      waits.push(...ended.map(({ wait }) => wait));
+      plan.remove.push(...ended.filter(({ wait }) => wait === 0).map(({ pod }) => pod));
+      await this.#carryOut(set, plan, hash, failures);
+      // If creations or deletions are pending, leave the update to the next sync.
+      if (expectations.fulfilled(key)) {
+        await this.#carryOut(set, rolling(input), hash, failures);
+        const used = new Set([hash, ...pods.map((pod) => pod.metadata.labels?.[REVISION_HASH] ?? '')]);
+        await failures.keep(this.#history.truncate(set, all, used));
       }
-    } finally {
-      await writeStatus(this.#context.client.resource(DAEMON_SETS), set, daemonStatus(input, collisions));
     }
+    await failures.keep(writeStatus(this.#context.client.resource(DAEMON_SETS), set, daemonStatus(input, collisions)));
     if (!act || !expectations.fulfilled(key)) waits.push(RECHECK_MS);
     return soonest(waits);
   }
@@ -118,10 +119,10 @@ class DaemonSets {
     for (const at of this.#backoff.keys()) if (!uids.has(at.split('/')[0])) this.#backoff.delete(at);
   }
 
-  async #carryOut(set: DaemonSet, plan: Plan, hash: string): Promise<void> {
+  async #carryOut(set: DaemonSet, plan: Plan, hash: string, failures: Failures): Promise<void> {
     const create = plan.create.slice(0, BURST).map((node) => daemonPod(set, node, hash));
-    const { error } = await this.#control.change(set, create, plan.remove.slice(0, BURST));
-    if (error !== null) throw error;
+    const placeOf = (pod: Draft<Pod>) => nodeOf(pod as Pod) ?? '';
+    await this.#control.change(set, { create, remove: plan.remove.slice(0, BURST), placeOf }, failures);
   }
 }
 

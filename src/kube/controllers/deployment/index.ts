@@ -2,8 +2,9 @@
 
 import type { Pod, ReplicaSet } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
-import { controllerOf, DEPLOYMENTS, keyOf, lookUp, on, PODS, REPLICA_SETS, runController } from '../../kit/index.js';
+import { controllerOf, DEPLOYMENTS, keyOf, lookUp, on, PODS, REPLICA_SETS } from '../../kit/index.js';
 import { Children } from '../children.js';
+import { runDuties } from '../failures.js';
 import { isFinished } from '../pods.js';
 import { deadlineAt } from './conditions.js';
 import { isRolling } from './numbers.js';
@@ -37,7 +38,7 @@ export const startDeployments: StartController = (context) => {
     return deployment === undefined || isRolling(deployment) ? [] : [keyOf(deployment)];
   }
 
-  return runController(context, {
+  return runDuties(context, {
     name: NAME,
     sources: [
       on(deployments),
@@ -45,10 +46,10 @@ export const startDeployments: StartController = (context) => {
       on(pods, (pod, { isDeleted }) => (isDeleted || isFinished(pod) ? recreatingOwnerOf(pod) : [])),
     ],
     workers: WORKERS,
-    async sync(key) {
+    async sync(key, failures) {
       const deployment = lookUp(deployments, key);
       if (deployment === undefined) return undefined;
-      const written = await new Rollout(parts, deployment, await children.claim(deployment)).run();
+      const written = await new Rollout(parts, deployment, await children.claim(deployment, failures), failures).run();
       const deadline = deadlineAt(written, written.status.conditions ?? []);
       if (deadline === undefined || written.spec.paused === true) return undefined;
       return Math.max(SLACK_MS, deadline + SLACK_MS - clock.now());

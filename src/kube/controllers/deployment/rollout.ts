@@ -1,9 +1,19 @@
 import type { Deployment, DeploymentStatus, Pod, ReplicaSet } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
 import type { EventRecorder, KubeClock, ResourceClient } from '../../kit/index.js';
-import { ApiStatusError, controllerOf, isAlreadyExists, isNamespaceTerminating, orNull } from '../../kit/index.js';
+import {
+  ApiStatusError,
+  controllerOf,
+  isAlreadyExists,
+  isConflict,
+  isNamespaceTerminating,
+  isNotFound,
+} from '../../kit/index.js';
+import type { Failures } from '../failures.js';
+import { tryAll } from '../failures.js';
 import { sameTemplate } from '../pod-template-hash.js';
 import { isFinished } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 import { sameStatus, semanticallyEqual } from '../semantic-equality.js';
 import { countedStatus, hasDeadline, isComplete, rolloutStatus, setCondition } from './conditions.js';
 import { availableOf, DESIRED_REPLICAS, isRolling, numberIn, REVISION, replicasOf } from './numbers.js';
@@ -34,8 +44,12 @@ export class Rollout {
   #deployment: Deployment;
   /** All its sets, including the new one. */
   #sets: ReplicaSet[];
+  readonly #failures: Failures;
+  /** After a failed write of the Deployment, a later status would lack its conditions. */
+  #isWritable = true;
 
-  constructor(parts: RolloutParts, deployment: Deployment, sets: readonly ReplicaSet[]) {
+  constructor(parts: RolloutParts, deployment: Deployment, sets: readonly ReplicaSet[], failures: Failures) {
+    this.#failures = failures;
     this.#parts = parts;
     this.#deployment = deployment;
     this.#sets = [...sets];
@@ -143,7 +157,7 @@ export class Rollout {
         metadata: { ...found.metadata, annotations },
         spec: { ...found.spec, minReadySeconds },
       };
-      set = await this.#writeSet(found, changed);
+      set = (await this.#writeSet(found, changed)) ?? found;
     }
     const known = conditionOf(this.#deployment, 'Progressing') !== undefined;
     const news: EventText | null =
@@ -201,37 +215,48 @@ export class Rollout {
     return made;
   }
 
-  /** @returns whether its size changed */
+  /** @returns whether it had another size, also if the write has failed */
   async #scale(set: ReplicaSet, size: number): Promise<boolean> {
     const before = replicasOf(set);
     const wanted = sizeAnnotations(this.#deployment);
     const annotations = { ...set.metadata.annotations, ...wanted };
     // Leave empty sets unchanged.
     if (size === before && (size === 0 || semanticallyEqual(annotations, set.metadata.annotations ?? {}))) return false;
-    await this.#writeSet(set, {
+    const written = await this.#writeSet(set, {
       ...set,
       metadata: { ...set.metadata, annotations },
       spec: { ...set.spec, replicas: size },
     });
-    if (size === before) return false;
+    if (size === before || written === undefined) return size !== before;
     const direction = size > before ? 'up' : 'down';
     const message = `Scaled ${direction} replica set ${set.metadata.name} from ${before} to ${size}`;
     this.#parts.recorder.event(this.#deployment, 'Normal', 'ScalingReplicaSet', message);
     return true;
   }
 
-  async #writeSet(before: ReplicaSet, changed: ReplicaSet): Promise<ReplicaSet> {
-    const written = await this.#parts.sets.update(changed.metadata.namespace ?? '', changed);
-    this.#sets = this.#sets.map((set) => (set === before ? written : set));
+  /** A conflict ends the sync, whose decisions may not suit the changed object. @returns undefined after another failure */
+  async #attempt<T>(write: Promise<T>): Promise<T | undefined> {
+    try {
+      return await write;
+    } catch (err) {
+      if (isConflict(err) || isNotFound(err)) throw err;
+      this.#failures.add(err);
+      return undefined;
+    }
+  }
+
+  async #writeSet(before: ReplicaSet, changed: ReplicaSet): Promise<ReplicaSet | undefined> {
+    const written = await this.#attempt(this.#parts.sets.update(changed.metadata.namespace ?? '', changed));
+    this.#sets = this.#sets.map((set) => (set === before ? (written ?? set) : set));
     return written;
   }
 
   async #forget(): Promise<void> {
-    for (const set of surplus(this.#deployment, this.#oldSets)) {
-      const { namespace = '', name = '', uid = '' } = set.metadata;
-      await orNull(this.#parts.sets.delete(namespace, name, { preconditions: { uid } }));
+    const remove = async (set: ReplicaSet): Promise<void> => {
+      await deleteSeen(this.#parts.sets, set);
       this.#sets = this.#sets.filter((other) => other !== set);
-    }
+    };
+    await this.#failures.keep(tryAll(surplus(this.#deployment, this.#oldSets), remove));
   }
 
   /** Updates the condition Progressing and the revision annotation during a sync. */
@@ -247,11 +272,7 @@ export class Rollout {
       revision === undefined ? metadata.annotations : { ...metadata.annotations, [REVISION]: revision };
     const object = { ...this.#deployment, metadata: { ...metadata, ...(annotations && { annotations }) } };
     // An update of the status subresource changes annotations, too.
-    this.#deployment = await this.#parts.deployments.update(
-      metadata.namespace ?? '',
-      { ...object, status: { ...status, conditions: told } },
-      'status',
-    );
+    await this.#writeDeployment({ ...object, status: { ...status, conditions: told } });
   }
 
   async #updateCounts(): Promise<void> {
@@ -263,11 +284,16 @@ export class Rollout {
   }
 
   async #writeStatus(status: DeploymentStatus): Promise<void> {
-    const { metadata, status: known } = this.#deployment;
-    if (sameStatus(known, status)) return;
-    // Conflicts are not retried here: the decision may not suit the changed object.
-    const object = { ...this.#deployment, status };
-    this.#deployment = await this.#parts.deployments.update(metadata.namespace ?? '', object, 'status');
+    if (!sameStatus(this.#deployment.status, status)) await this.#writeDeployment({ ...this.#deployment, status });
+  }
+
+  async #writeDeployment(changed: Deployment): Promise<void> {
+    if (!this.#isWritable) return;
+    const written = await this.#attempt(
+      this.#parts.deployments.update(changed.metadata.namespace ?? '', changed, 'status'),
+    );
+    this.#isWritable = written !== undefined;
+    this.#deployment = written ?? this.#deployment;
   }
 }
 

@@ -1,11 +1,13 @@
 import type { EndpointSlice, Endpoints, Service } from '../../api/api-types.js';
 import { equalJson } from '../../api/json-value.js';
 import type { ControllerContext, Source } from '../../kit/index.js';
-import { controllerOf, controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
+import { controllerOf, controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on } from '../../kit/index.js';
 import { TRIGGER_TIME } from '../endpoints/service-pods.js';
+import { Failures, tryAll } from '../failures.js';
 import { isTerminating } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 import { Written } from '../written-objects.js';
-import type { SliceGroup } from './slice-plan.js';
+import type { SliceGroup, SlicePlan } from './slice-plan.js';
 import { MANAGED_BY, planSlices, SERVICE_NAME } from './slice-plan.js';
 
 export interface SliceOwner {
@@ -49,40 +51,61 @@ export class SliceWriter {
     const isOwned = (slice: EndpointSlice): boolean => controllerOf(slice)?.uid === by?.owner.metadata.uid;
     const plan = planSlices(slices.filter(isOwned), groups);
     plan.remove.push(...slices.filter((slice) => !isOwned(slice)));
-    if (by !== null) {
-      const labels = { ...by.labels, [SERVICE_NAME]: service, [MANAGED_BY]: this.#manager };
-      // A new slice of a terminating owner would race with the garbage collector.
-      for (const { addressType, ports, endpoints } of isTerminating(by.owner) ? [] : plan.create) {
-        const metadata = {
-          generateName: `${service}-`,
-          namespace,
-          labels,
-          annotations: { ...by.annotations },
-          ownerReferences: [controllerRef(by.owner)],
-        };
-        const apiVersion = 'discovery.k8s.io/v1';
-        const slice = { apiVersion, kind: 'EndpointSlice', metadata, addressType, endpoints, ports };
-        try {
-          this.#written.put(await client.create(namespace, slice));
-        } catch (err) {
-          if (isNamespaceTerminating(err)) return;
-          throw err;
-        }
+    const failures = new Failures();
+    /** Addresses that could not be written to their new slice. Their old slice has to stay. */
+    const unplaced = new Set<string>();
+    await tryAll(by === null ? [] : this.#drafts(namespace, service, plan, by), async (slice) => {
+      try {
+        const isNew = slice.metadata.name === undefined;
+        this.#written.put(await (isNew ? client.create(namespace, slice) : client.update(namespace, slice)));
+      } catch (err) {
+        if (!isNamespaceTerminating(err)) failures.add(err);
+        for (const address of addressesOf(slice)) unplaced.add(address);
       }
-      const relabelled = plan.keep
-        .filter((slice) => !equalJson(slice.metadata.labels, labels))
-        .map((slice) => ({ slice, endpoints: slice.endpoints }));
-      for (const { slice, endpoints } of [...plan.update, ...relabelled]) {
-        const annotations = { ...slice.metadata.annotations, ...by.annotations };
-        const changed = { ...slice, metadata: { ...slice.metadata, labels, annotations }, endpoints };
-        this.#written.put(await client.update(namespace, changed));
-      }
-    }
-    for (const slice of plan.remove) {
-      await orNull(client.delete(namespace, slice.metadata.name ?? ''));
+    });
+    const remove = async (slice: EndpointSlice): Promise<void> => {
+      if (addressesOf(slice).some((address) => unplaced.has(address))) return;
+      await deleteSeen(client, slice);
       this.#written.removed(slice);
-    }
+    };
+    await failures.keep(tryAll(plan.remove, remove));
+    if (failures.first !== undefined) throw failures.first;
   }
+
+  /** Returns the slices to create, which have no name yet, and those to update. */
+  #drafts(namespace: string, service: string, plan: SlicePlan, by: SliceOwner): EndpointSlice[] {
+    const labels = { ...by.labels, [SERVICE_NAME]: service, [MANAGED_BY]: this.#manager };
+    // A new slice of a terminating owner would race with the garbage collector.
+    const created = (isTerminating(by.owner) ? [] : plan.create).map(({ addressType, ports, endpoints }) => {
+      const metadata = {
+        generateName: `${service}-`,
+        namespace,
+        labels,
+        annotations: { ...by.annotations },
+        ownerReferences: [controllerRef(by.owner)],
+      };
+      return {
+        apiVersion: 'discovery.k8s.io/v1',
+        kind: 'EndpointSlice',
+        metadata,
+        addressType,
+        endpoints,
+        ports: [...ports],
+      };
+    });
+    const relabelled = plan.keep
+      .filter((slice) => !equalJson(slice.metadata.labels, labels))
+      .map((slice) => ({ slice, endpoints: slice.endpoints }));
+    const updated = [...plan.update, ...relabelled].map(({ slice, endpoints }) => {
+      const annotations = { ...slice.metadata.annotations, ...by.annotations };
+      return { ...slice, metadata: { ...slice.metadata, labels, annotations }, endpoints };
+    });
+    return [...created, ...updated];
+  }
+}
+
+function addressesOf({ endpoints }: EndpointSlice): string[] {
+  return (endpoints ?? []).flatMap(({ addresses }) => addresses);
 }
 
 /** Returns the annotation with the time of the change, or no annotation if it is unknown. */

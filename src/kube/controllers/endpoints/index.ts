@@ -18,12 +18,15 @@ import {
   SERVICES,
   splitKey,
 } from '../../kit/index.js';
+import { deleteSeen } from '../seen-objects.js';
 import { hasPods, LEADER, labelsFor, podsOfServices, selects, TRIGGER_TIME, triggerTime } from './service-pods.js';
 import { subsetsOf, truncate } from './subsets.js';
 
 const MANAGED_BY = 'endpoints.kubernetes.io/managed-by';
 const OVER_CAPACITY = 'endpoints.kubernetes.io/over-capacity';
 const WORKERS = 5;
+/** An informer that lists again never reports a Service that came and went meanwhile, so look again after this time. */
+const SUCCESSOR_MS = 60_000;
 
 export const startEndpoints: StartController = (context) => {
   const services = context.informers.of(SERVICES);
@@ -50,22 +53,25 @@ export const startEndpoints: StartController = (context) => {
       const service = lookUp(services, key);
       const current = lookUp(endpoints, key);
       if (service === undefined) {
-        const { annotations = {}, uid = '' } = current?.metadata ?? {};
+        const { annotations = {} } = current?.metadata ?? {};
         // Other Endpoints may have been created by hand, before their Service.
         const isLeftOver = gone.has(key) || annotations[TRIGGER_TIME] !== undefined;
         if (current !== undefined && annotations[LEADER] === undefined && isLeftOver) {
-          await orNull(client.delete(namespace, name, { preconditions: { uid } }));
+          // These may be the Endpoints of a new Service of that name, which the informer does not show yet.
+          const successor = await orNull(context.client.resource(SERVICES).get(namespace, name));
+          if (successor !== null) return SUCCESSOR_MS;
+          await deleteSeen(client, current);
         }
       }
       gone.delete(key);
-      if (service === undefined || !hasPods(service)) return;
+      if (service === undefined || !hasPods(service)) return undefined;
       const mine = pods.list(namespace).filter((pod) => selects(service, pod));
       const wanted = endpointsOf(service, mine, current);
-      if (wanted === current) return;
+      if (wanted === current) return undefined;
       try {
         await (current === undefined ? client.create(namespace, wanted) : client.update(namespace, wanted));
       } catch (err) {
-        if (isNamespaceTerminating(err) || (current !== undefined && isNotFound(err))) return;
+        if (isNamespaceTerminating(err) || (current !== undefined && isNotFound(err))) return undefined;
         if (!isAlreadyExists(err) && !isConflict(err)) {
           const [reason, verb] =
             current === undefined ? ['FailedToCreateEndpoint', 'create'] : ['FailedToUpdateEndpoint', 'update'];
@@ -74,6 +80,7 @@ export const startEndpoints: StartController = (context) => {
         }
         throw err;
       }
+      return undefined;
     },
   });
 };

@@ -1,6 +1,8 @@
 import type { KubeObject, OwnerReference } from '../../api/object.js';
 import type { ControllerContext, EventRecorder, ResourceClient, WorkQueue } from '../../kit/api.js';
 import { orNull } from '../../kit/api-status-error.js';
+import { tryAll } from '../failures.js';
+import { deleteSeen, patchSeen } from '../seen-objects.js';
 import { UNREADABLE_RECHECK_MS } from '../unreadable.js';
 import type { GraphNode, Identity } from './graph.js';
 import { blockingDependents, FOREGROUND, ORPHAN, OwnerGraph } from './graph.js';
@@ -77,14 +79,12 @@ export class Collector {
   async #orphan(uid: string): Promise<void> {
     const node = this.graph.get(uid);
     if (node === undefined) return;
-    await Promise.all(
-      [...node.dependents].map(async (dependent) => {
-        const client = await this.#clientOf(dependent);
-        const live = await orNull(client.get(dependent.namespace, dependent.name));
-        if (live === null || live.metadata.uid !== dependent.uid) return;
-        await this.#keepOwners(client, live, (ref) => ref.uid !== uid);
-      }),
-    );
+    await tryAll(node.dependents, async (dependent) => {
+      const client = await this.#clientOf(dependent);
+      const live = await orNull(client.get(dependent.namespace, dependent.name));
+      if (live === null || live.metadata.uid !== dependent.uid) return;
+      await this.#keepOwners(client, live, (ref) => ref.uid !== uid);
+    });
     remember(this.#orphaned, uid);
     const client = await this.#clientOf(node);
     // An unreadable object may be a dependent, and would be deleted for its missing owner once it is readable.
@@ -102,16 +102,15 @@ export class Collector {
     const states = new Map<OwnerReference, Owner>();
     for (const ref of refs) states.set(ref, await this.#stateOf(ref, node));
     const any = (state: Owner) => refs.some((ref) => states.get(ref) === state);
-    const { namespace, name } = node;
     if (any('solid')) {
       if (any('dangling') || any('waiting')) {
         await this.#keepOwners(client, live, (ref) => states.get(ref) === 'solid');
       }
       return;
     }
-    const { resourceVersion = '', finalizers = [] } = live.metadata;
-    // Sent with the resourceVersion: an owner that was added or removed meanwhile prevents the deletion.
-    const preconditions = { uid: node.uid, resourceVersion };
+    const { finalizers = [] } = live.metadata;
+    // An owner that was added or removed meanwhile prevents the deletion.
+    const ifUnchanged = true;
     if (any('waiting') && node.dependents.size > 0) {
       // Dependents that wait for their own dependents may form a cycle. No longer blocking the owner breaks it.
       const isBlocking = refs.some((ref) => ref.blockOwnerDeletion);
@@ -120,7 +119,7 @@ export class Collector {
         await this.#patchOwners(client, live, ownerReferences);
         return this.#queue.add(node.uid);
       }
-      await orNull(client.delete(namespace, name, { propagationPolicy: 'Foreground', preconditions }));
+      await deleteSeen(client, live, { propagationPolicy: 'Foreground', ifUnchanged });
       return;
     }
     const propagationPolicy = finalizers.includes(ORPHAN)
@@ -128,7 +127,7 @@ export class Collector {
       : finalizers.includes(FOREGROUND)
         ? 'Foreground'
         : 'Background';
-    await orNull(client.delete(namespace, name, { propagationPolicy, preconditions }));
+    await deleteSeen(client, live, { propagationPolicy, ifUnchanged });
   }
 
   async #stateOf(ref: OwnerReference, dependent: GraphNode): Promise<Owner> {
@@ -163,10 +162,10 @@ export class Collector {
     const { namespace, name, uid } = node;
     const live = await orNull(client.get(namespace, name));
     if (live === null || live.metadata.uid !== uid) return;
-    const { finalizers = [], resourceVersion = '' } = live.metadata;
+    const { finalizers = [] } = live.metadata;
     if (!finalizers.includes(finalizer)) return;
-    const metadata = { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== finalizer) };
-    await orNull(client.patch(namespace, name, 'merge', { metadata }));
+    const metadata = { finalizers: finalizers.filter((each) => each !== finalizer) };
+    await patchSeen(client, live, 'merge', { metadata }, { ifUnchanged: true });
   }
 
   async #keepOwners(client: ResourceClient, live: KubeObject, keep: (ref: OwnerReference) => boolean): Promise<void> {
@@ -180,9 +179,7 @@ export class Collector {
    * changes that others made to the list.
    */
   async #patchOwners(client: ResourceClient, live: KubeObject, refs: readonly OwnerReference[]): Promise<void> {
-    const { namespace = '', name = '', uid = '', resourceVersion = '' } = live.metadata;
-    const metadata = { uid, resourceVersion, ownerReferences: refs.map((ref) => ({ ...ref })) };
-    await orNull(client.patch(namespace, name, 'merge', { metadata }));
+    await patchSeen(client, live, 'merge', { metadata: { ownerReferences: refs } }, { ifUnchanged: true });
   }
 
   async #clientOf(node: GraphNode): Promise<ResourceClient> {

@@ -13,7 +13,7 @@ import type { Proposal, Target } from './proposal.js';
 import { MetricFailure, propose } from './proposal.js';
 import { toleranceOf } from './replicas.js';
 import type { Scale } from './scale.js';
-import { readScale } from './scale.js';
+import { readScale, writeScale } from './scale.js';
 
 type Status = HorizontalPodAutoscaler['status'];
 
@@ -172,13 +172,12 @@ class AutoscalerSync {
     };
   }
 
-  async #rescale({ resource, object }: Scale, replicas: number, reason: string): Promise<Status> {
+  async #rescale(scale: Scale, replicas: number, reason: string): Promise<Status> {
     const { events, history, now } = this.#parts;
-    const current: number = object.spec?.replicas ?? 0;
+    const current: number = scale.object.spec?.replicas ?? 0;
     const what = `New size: ${replicas}; reason: ${reason}`;
     try {
-      const { namespace = '' } = this.#object.metadata;
-      await resource.update(namespace, { ...object, spec: { ...object.spec, replicas } }, 'scale');
+      await writeScale(scale, replicas);
     } catch (err) {
       const { message } = err as Error;
       this.#warn('FailedRescale', `${what}; error: ${message}`);

@@ -3,6 +3,7 @@
 import type { Job, Pod } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import { controllerOf, JOBS, keyOf, lookUp, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
+import { runDuties } from '../failures.js';
 import { isJobFinished, JobSync } from './sync.js';
 import { isTracked } from './tally.js';
 
@@ -24,12 +25,12 @@ export const startJobs: StartController = (context) => {
     const job = ownerOf(pod);
     return isTracked(pod) && (job === undefined || isJobFinished(job));
   };
-  const counting = runController(context, {
+  const counting = runDuties(context, {
     name: NAME,
     queue,
     sources: sync.sources,
     workers: WORKERS,
-    sync: (key) => sync.sync(key),
+    sync: (key, failures) => sync.sync(key, failures),
   });
   const releasing = runController(context, {
     name: NAME,

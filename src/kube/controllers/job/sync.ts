@@ -2,15 +2,19 @@ import type { Job, Pod } from '../../api/api-types.js';
 import { conditionOf, hasCondition, withCondition } from '../../api/conditions.js';
 import { timeText } from '../../api/time-text.js';
 import type { ControllerContext, Draft, EventRecorder, Source, WorkQueue } from '../../kit/index.js';
-import { controllerOf, JOBS, keyOf, NAMESPACES, on, orNull, PODS, soonest } from '../../kit/index.js';
+import { controllerOf, JOBS, keyOf, NAMESPACES, on, PODS, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
+import type { Failures } from '../failures.js';
+import { tryAll } from '../failures.js';
 import { PodControl, RECHECK_MS } from '../pod-control.js';
 import { isActive, isFinished, isReady, isTerminating } from '../pods.js';
+import { patchSeen } from '../seen-objects.js';
 import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
 import { indexBackoffIn, RecentFailures } from './backoff.js';
 import type { Outcome } from './decide.js';
 import { deadlineIn, decide, wantedActive } from './decide.js';
+import { INDEX } from './indexes.js';
 import { excessPods, leastProgressFirst, missingIndexes, newPod } from './job-pods.js';
 import type { Tally } from './tally.js';
 import { hasFailed, isIndexed, isTracked, TRACKING, tally } from './tally.js';
@@ -62,58 +66,56 @@ export class JobSync {
     this.sources = [this.#control.ownersFrom(owners), this.#jobs, this.#pods, deletedJobs, deletedNamespaces];
   }
 
-  async sync(key: string): Promise<void> {
+  async sync(key: string, failures: Failures): Promise<void> {
     const job = this.#jobs.get(key);
     if (job === undefined || (job.spec.managedBy ?? MANAGER) !== MANAGER) return;
     const fulfilled = this.#control.expectations.fulfilled(key);
     const { namespace = '', uid = '' } = job.metadata;
-    const failures = this.#failures.get(uid) ?? new RecentFailures();
-    this.#failures.set(uid, failures);
-    const pods = await this.#claim(job);
+    const recent = this.#failures.get(uid) ?? new RecentFailures();
+    this.#failures.set(uid, recent);
+    const pods = await this.#claim(job, failures);
     // A terminating namespace deletes its Jobs only when all its pods are gone.
     const within = this.#context.informers.of(NAMESPACES).get('', namespace);
     if (isTerminating(job) || isJobFinished(job) || (within !== undefined && isTerminating(within))) {
       // Our finalizer would block the deletion of these pods, which no longer need to be counted.
-      await Promise.all(pods.filter((pod) => isTracked(pod)).map((pod) => this.release(pod)));
-      return;
+      return tryAll(pods.filter(isTracked), (pod) => this.release(pod));
     }
     const now = this.#context.clock.now();
-    failures.record(job, pods);
+    recent.record(job, pods);
     let sum = tally(job, pods);
     const active = pods.filter(isActive);
     const outcome = decide(job, sum, active, now);
+    let stopped = 0;
     if (outcome !== null) {
-      await this.#stopPods(job, outcome, pods);
+      stopped = await this.#stopPods(job, outcome, pods, failures);
       // The outcome is final, so the write that records it must list every failed pod. Later, such a pod may succeed or vanish.
       sum = tally(job, pods, { failsUnfinished: fulfilled && outcome.type === 'Failed' });
     }
-    const { create = [], remove = [] } = outcome === null && fulfilled ? this.#plan(job, sum, pods, failures) : {};
-    const { created, error } = await this.#control.change(job, create, remove, (pod) => this.release(pod));
-    const removed = error === null ? remove.length : 0;
-    const running = outcome === null ? active.length + created - removed : 0;
-    const status = this.#status(job, sum, pods, running, outcome, fulfilled);
+    const { create = [], remove = [] } = outcome === null && fulfilled ? this.#plan(job, sum, pods, recent) : {};
+    const beforeDelete = (pod: Pod) => this.release(pod);
+    const placeOf = (pod: Draft<Pod>) => pod.metadata.annotations?.[INDEX] ?? '';
+    const { created, removed } = await this.#control.change(job, { create, remove, placeOf, beforeDelete }, failures);
+    const status = this.#status(job, sum, pods, active.length + created - removed - stopped, outcome, fulfilled);
     const changed = { ...job, status };
+    const deadline = deadlineIn(changed, now);
+    if (deadline !== undefined && outcome === null) this.#queue.addAfter(key, deadline + 1);
+    if (!fulfilled || !this.#control.expectations.fulfilled(key)) this.#queue.addAfter(key, RECHECK_MS);
     if (!sameStatus(job.status, status)) {
       const written = await this.#context.client.resource(JOBS).update(namespace, changed, 'status');
       this.#jobs.put(written);
       this.#recordEvents(job, written);
     }
-    await Promise.all(sum.release.map((pod) => this.release(pod)));
-    const deadline = deadlineIn(changed, now);
-    if (deadline !== undefined && outcome === null) this.#queue.addAfter(key, deadline + 1);
-    if (!fulfilled || !this.#control.expectations.fulfilled(key)) this.#queue.addAfter(key, RECHECK_MS);
-    // Thrown last: a Job whose pods are rejected still has to count its finished pods and to meet its deadline.
-    if (error !== null) throw error;
+    // Only now, since a released pod may vanish, and must be in the status by then.
+    await tryAll(sum.release, (pod) => this.release(pod));
   }
 
   /** Removes our finalizer from a pod. */
   async release(pod: Pod): Promise<void> {
-    const { namespace = '', name = '', uid = '' } = pod.metadata;
-    const metadata = { uid, '$deleteFromPrimitiveList/finalizers': [TRACKING] };
-    await orNull(this.#context.client.resource(PODS).patch(namespace, name, 'strategic', { metadata }));
+    const metadata = { '$deleteFromPrimitiveList/finalizers': [TRACKING] };
+    await patchSeen(this.#context.client.resource(PODS), pod, 'strategic', { metadata });
   }
 
-  async #claim(job: Job): Promise<Pod[]> {
+  async #claim(job: Job, failures: Failures): Promise<Pod[]> {
     const orphans = new Set(
       this.#pods
         .candidates(job)
@@ -121,12 +123,12 @@ export class JobSync {
         .map(keyOf),
     );
     const client = this.#context.client.resource(PODS);
-    const pods = await this.#pods.claim(job);
+    const pods = await this.#pods.claim(job, failures);
     for (const [i, pod] of pods.entries()) {
-      if (!orphans.has(keyOf(pod)) || isTracked(pod)) continue;
+      if (!orphans.has(keyOf(pod)) || isTracked(pod) || controllerOf(pod) === undefined) continue;
       // Track adopted pods, so that they are counted from now on.
-      const { namespace = '', name = '', uid = '' } = pod.metadata;
-      pods[i] = await client.patch(namespace, name, 'strategic', { metadata: { uid, finalizers: [TRACKING] } });
+      pods[i] =
+        (await failures.keep(patchSeen(client, pod, 'strategic', { metadata: { finalizers: [TRACKING] } }))) ?? pod;
     }
     return pods;
   }
@@ -158,13 +160,21 @@ export class JobSync {
     return { create: indexes.filter((_, i) => waits[i] === 0).map((index) => newPod(job, index, sum)) };
   }
 
-  /** Stops the remaining pods of a Job that has ended. A Job that succeeded releases them first, uncounted. */
-  async #stopPods(job: Job, outcome: Outcome, pods: readonly Pod[]): Promise<void> {
-    if (outcome.type === 'Complete') {
-      const unneeded = pods.filter((pod) => isTracked(pod) && !isFinished(pod) && !hasFailed(job, pod));
-      await Promise.all(unneeded.map((pod) => this.release(pod)));
-    }
-    await Promise.all(pods.filter(isActive).map((pod) => this.#control.delete(job, pod)));
+  /**
+   * Stops the remaining pods of a Job that has ended. A Job that succeeded releases them first, uncounted.
+   * @returns how many of the active pods were stopped
+   */
+  async #stopPods(job: Job, outcome: Outcome, pods: readonly Pod[], failures: Failures): Promise<number> {
+    let stopped = 0;
+    const stop = async (pod: Pod): Promise<void> => {
+      const isUnneeded = isTracked(pod) && !isFinished(pod) && !hasFailed(job, pod);
+      if (outcome.type === 'Complete' && isUnneeded) await this.release(pod);
+      if (!isActive(pod)) return;
+      await this.#control.delete(job, pod);
+      stopped++;
+    };
+    await failures.keep(tryAll(pods, stop));
+    return stopped;
   }
 
   /**

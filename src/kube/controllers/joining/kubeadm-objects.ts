@@ -8,6 +8,7 @@ import { KUBERNETES_VERSION } from '../../api/types/version.js';
 import { BOOTSTRAP_TOKEN_TYPE, bootstrapTokenOf, JOINING_GROUP } from '../../apiserver/authn/bootstrap-tokens.js';
 import type { StartController } from '../../kit/index.js';
 import { isConflict, on, runController, SECRETS } from '../../kit/index.js';
+import { tryAll } from '../failures.js';
 
 export interface JoinSettings {
   /** `host:port` at which other machines reach the API. */
@@ -28,22 +29,27 @@ const DOMAIN = 'cluster.local';
 export function kubeadmObjects(settings?: JoinSettings): StartController {
   return (context) => {
     const secrets = context.informers.of(SECRETS);
+
+    async function apply({ kind, namespace, name, ...rest }: Wanted): Promise<void> {
+      const group = kind === 'ConfigMap' ? '' : RBAC;
+      const client = context.client.resource({ group, version: 'v1', plural: `${kind.toLowerCase()}s` });
+      const object = { apiVersion: group === '' ? 'v1' : `${group}/v1`, kind, metadata: { name }, ...rest };
+      try {
+        await client.patch(namespace, name, 'apply', object, { fieldManager: 'keel-join' });
+      } catch (err) {
+        // An administrator has changed the object, and that change stays.
+        if (!isConflict(err)) throw err;
+      }
+    }
+
     return runController(context, {
       name: 'kubeadm-objects-controller',
       sources: [on(secrets, ({ type }) => (type === BOOTSTRAP_TOKEN_TYPE ? ['all'] : []))],
       async sync() {
         if (settings === undefined || !secrets.list('kube-system').some(bootstrapTokenOf)) return;
-        for (const { kind, namespace, name, ...rest } of objectsOf(settings)) {
-          const group = kind === 'ConfigMap' ? '' : RBAC;
-          const client = context.client.resource({ group, version: 'v1', plural: `${kind.toLowerCase()}s` });
-          const object = { apiVersion: group === '' ? 'v1' : `${group}/v1`, kind, metadata: { name }, ...rest };
-          try {
-            await client.patch(namespace, name, 'apply', object, { fieldManager: 'keel-join' });
-          } catch (err) {
-            // An administrator has changed the object, and that change stays.
-            if (!isConflict(err)) throw err;
-          }
-        }
+        const objects = objectsOf(settings);
+        await tryAll(objects.slice(0, -1), apply);
+        await apply(objects.at(-1)!);
       },
     });
   };

@@ -5,6 +5,7 @@ import type { BootstrapToken } from '../../apiserver/authn/bootstrap-tokens.js';
 import { BOOTSTRAP_TOKEN_TYPE, bootstrapTokenOf } from '../../apiserver/authn/bootstrap-tokens.js';
 import type { StartController } from '../../kit/index.js';
 import { CONFIG_MAPS, keyOf, lookUp, on, orNull, runController, SECRETS, soonest } from '../../kit/index.js';
+import { deleteSeen } from '../seen-objects.js';
 
 const CLUSTER_INFO = 'kube-public/cluster-info';
 /** Prefix of a token's id in the key of its signature. */
@@ -62,10 +63,7 @@ export const startTokenCleaner: StartController = (context) => {
       if (secret === undefined || token === undefined) return undefined;
       const left = token.expiresAt - context.clock.now();
       if (left > 0) return soonest([left]);
-      const { name = '', uid = '', resourceVersion = '' } = secret.metadata;
-      await orNull(
-        context.client.resource(SECRETS).delete('kube-system', name, { preconditions: { uid, resourceVersion } }),
-      );
+      await deleteSeen(context.client.resource(SECRETS), secret, { ifUnchanged: true });
       return undefined;
     },
   });

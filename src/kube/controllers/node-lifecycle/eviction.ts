@@ -9,6 +9,7 @@ import { equalJson } from '../../api/json-value.js';
 import type { StartController } from '../../kit/index.js';
 import { keyOf, lookUp, NODES, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
 import { isTerminating } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 import { indexByNode, ON_NODE } from './index.js';
 import { tolerationSecondsOf } from './taints.js';
 
@@ -23,7 +24,7 @@ export const startTaintEviction: StartController = (context) => {
     (node?.spec.taints ?? []).filter(({ effect }) => effect === 'NoExecute');
 
   async function sync(key: string): Promise<number | undefined> {
-    const { namespace, name } = splitKey(key);
+    const { namespace } = splitKey(key);
     const pod = lookUp(pods, key);
     if (pod === undefined || isTerminating(pod) || !pod.spec.nodeName) return undefined;
     const { uid = '' } = pod.metadata;
@@ -51,7 +52,7 @@ export const startTaintEviction: StartController = (context) => {
     const conditions = withCondition(pod.status.conditions ?? [], target, clock.now());
     const changed = { ...pod, status: { ...pod.status, conditions } };
     await orNull(client.resource(PODS).update(namespace, changed, 'status'));
-    await orNull(client.resource(PODS).delete(namespace, name, { preconditions: { uid } }));
+    await deleteSeen(client.resource(PODS), pod);
     since.delete(uid);
     return undefined;
   }

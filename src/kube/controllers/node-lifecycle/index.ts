@@ -5,8 +5,12 @@ import { conditionOf, withCondition } from '../../api/conditions.js';
 import { equalJson } from '../../api/json-value.js';
 import { timeText } from '../../api/time-text.js';
 import type { Controller, ControllerContext, EventRecorder, Informer, StartController } from '../../kit/index.js';
-import { isConflict, isNotFound, LEASES, NODES, on, PODS, reads, runController } from '../../kit/index.js';
-import { isFinished } from '../pods.js';
+import { isConflict, keyOf, LEASES, NODES, on, orNull, PODS, reads } from '../../kit/index.js';
+import type { Failures } from '../failures.js';
+import { runDuties, tryAll } from '../failures.js';
+import { isFinished, isReady } from '../pods.js';
+import { Rejections } from '../rejections.js';
+import { patchSeen } from '../seen-objects.js';
 import { EvictionPace, isAllDown } from './pace.js';
 import { isEvicting, wantedTaints } from './taints.js';
 
@@ -14,11 +18,13 @@ const NAME = 'node-lifecycle-controller';
 const EVERY_MS = 5000;
 /** Time to the next check if this one has changed a node. */
 const SOON_MS = 100;
-const GRACE_MS = 40_000;
+const GRACE_MS = 50_000;
 /** The same for nodes that have never sent one. */
 const STARTUP_GRACE_MS = 60_000;
 const LEASE_NAMESPACE = 'kube-node-lease';
 const HEALTH = ['Ready', 'MemoryPressure', 'DiskPressure', 'PIDPressure'];
+/** Labels that are also kept under their former name, with the prefix `beta.`, for the pods that still select by it. */
+const RENAMED_LABELS = ['kubernetes.io/os', 'kubernetes.io/arch'];
 export const ON_NODE = 'on-node';
 
 /** @param graceMs time without a heartbeat after which a node is lost (--node-monitor-grace-period) */
@@ -40,9 +46,10 @@ class NodeLifecycle {
   readonly #pods: Informer<Pod>;
   readonly #events: EventRecorder;
   /** Last heartbeat of each node, and when it arrived by our clock: clocks of different machines are never compared. */
-  readonly #signs = new Map<string, { sign: string; at: number }>();
+  readonly #signs = new Map<string, { sign: string; at: number; liveRenewal?: string }>();
   /** Nodes whose pods have been marked as not ready. */
   readonly #told = new Set<string>();
+  readonly #rejections = new Rejections();
   readonly #pace = new EvictionPace();
   #wasAllDown = false;
 
@@ -59,7 +66,7 @@ class NodeLifecycle {
   run(): Controller {
     const queue = this.#context.queue(NAME);
     queue.add('nodes');
-    return runController(this.#context, {
+    return runDuties(this.#context, {
       name: NAME,
       queue,
       sources: [
@@ -73,7 +80,7 @@ class NodeLifecycle {
         reads(this.#leases),
         reads(this.#pods),
       ],
-      sync: () => this.#checkAll(),
+      sync: (_, failures) => this.#checkAll(failures),
     });
   }
 
@@ -82,41 +89,39 @@ class NodeLifecycle {
   }
 
   /** @returns ms until the next check */
-  async #checkAll(): Promise<number> {
+  async #checkAll(failures: Failures): Promise<number> {
     const now = this.#context.clock.elapsed();
     const before = this.#nodes.list();
     // When the first node is heard again, the others get a whole grace period too.
     if (this.#wasAllDown && !isAllDown(before)) for (const last of this.#signs.values()) last.at = now;
-    const changes: boolean[] = [];
-    for (const node of before) changes.push(await this.#quietly(node, () => this.#checkHealth(node)));
+    let hasNews = false;
+    const checkHealth = async (node: Node): Promise<void> => {
+      try {
+        if (await this.#checkHealth(node)) hasNews = true;
+      } catch (err) {
+        hasNews ||= isConflict(err);
+        throw err;
+      }
+    };
+    await failures.keep(tryAll(before, (node) => orNull(checkHealth(node))));
     const nodes = this.#nodes.list();
     this.#wasAllDown = isAllDown(nodes);
     // The informer may show only some of the nodes that were lost just now, so the next check judges their zones.
-    const waiting = this.#wasAllDown || changes.includes(true) ? [] : nodes.filter(awaitsEviction);
-    const due = this.#pace.due(nodes, waiting, now);
-    for (const node of nodes) {
-      const taint = async (): Promise<void> => {
-        await this.#taint(node, due.has(node) || (isEvicting(node) && !this.#wasAllDown));
-        if (due.has(node)) this.#pace.begin(node, now);
-      };
-      changes.push(await this.#quietly(node, taint));
-      changes.push(await this.#quietly(node, () => this.#markPodsNotReady(node)));
-    }
+    const waiting = this.#wasAllDown || hasNews ? [] : nodes.filter(awaitsEviction);
+    // A node that cannot be tainted must not keep the turn of its zone.
+    const due = this.#pace.due(nodes, this.#rejections.inTurn(NAME, waiting, keyOf), now);
+    const taint = async (node: Node): Promise<void> => {
+      if (!due.has(node)) return this.#taint(node, isEvicting(node) && !this.#wasAllDown);
+      await this.#rejections.note(NAME, keyOf(node), this.#taint(node, true));
+      this.#pace.begin(node, now);
+    };
+    await failures.keep(tryAll(nodes, (node) => orNull(taint(node))));
+    await failures.keep(tryAll(nodes, (node) => this.#label(node)));
+    const unready = nodes.flatMap((node) => this.#podsToMark(node));
+    await failures.keep(tryAll(unready, (pod) => orNull(this.#markNotReady(pod))));
     const names = new Set(before.map(({ metadata }) => metadata.name));
     for (const name of this.#signs.keys()) if (!names.has(name)) this.#signs.delete(name);
-    return changes.includes(true) ? SOON_MS : Math.min(EVERY_MS, this.#graceMs / 4);
-  }
-
-  /** Keeps a failure from the other nodes. @returns whether to check again soon */
-  async #quietly(node: Node, act: () => Promise<unknown>): Promise<boolean> {
-    try {
-      return (await act()) === true;
-    } catch (err) {
-      if (isConflict(err)) return true;
-      const { log } = this.#context;
-      if (!isNotFound(err)) log.warn('node check failed', { node: node.metadata.name, error: String(err) });
-      return false;
-    }
+    return hasNews ? SOON_MS : Math.min(EVERY_MS, this.#graceMs / 4);
   }
 
   /** @returns whether the node was lost just now */
@@ -146,6 +151,12 @@ class NodeLifecycle {
       conditions = withCondition(conditions, { type, status: 'Unknown', ...lost }, clock.now());
     }
     if (equalJson(conditions, node.status.conditions ?? [])) return false;
+    // Our informer of Leases may be what has fallen silent.
+    const liveRenewal = (await orNull(client.resource(LEASES).get(LEASE_NAMESPACE, name)))?.spec.renewTime;
+    if (liveRenewal !== undefined && liveRenewal !== (last.liveRenewal ?? renewed)) {
+      this.#signs.set(name, { sign, at: now, liveRenewal });
+      return false;
+    }
     const status = { ...node.status, conditions };
     await client.resource(NODES).update('', { ...node, status }, 'status');
     return true;
@@ -161,23 +172,39 @@ class NodeLifecycle {
     await client.resource(NODES).update('', changed);
   }
 
-  /** Marks the pods of a node that is not ready as not ready, so that Services send them no traffic. */
-  async #markPodsNotReady(node: Node): Promise<void> {
-    const { clock, client } = this.#context;
+  async #label(node: Node): Promise<void> {
+    const labels = outdatedLabels(node);
+    if (Object.keys(labels).length === 0) return;
+    await patchSeen(this.#context.client.resource(NODES), node, 'merge', { metadata: { labels } });
+  }
+
+  /** Returns the pods that count as ready although their node is not. Services would send them traffic. */
+  #podsToMark(node: Node): Pod[] {
     const { name = '' } = node.metadata;
     const ready = conditionOf(node, 'Ready');
-    if (ready === undefined || ready.status === 'True') return void this.#told.delete(name);
+    if (ready === undefined || ready.status === 'True') {
+      this.#told.delete(name);
+      return [];
+    }
     if (!this.#told.has(name))
       this.#events.event(node, 'Normal', 'NodeNotReady', `Node ${name} status is now: NodeNotReady`);
     this.#told.add(name);
-    for (const pod of this.#pods.byIndex(ON_NODE, name)) {
-      if (isFinished(pod) || conditionOf(pod, 'Ready')?.status !== 'True') continue;
-      const conditions = withCondition(pod.status.conditions ?? [], { type: 'Ready', status: 'False' }, clock.now());
-      const changed = { ...pod, status: { ...pod.status, conditions } };
-      await client.resource(PODS).update(pod.metadata.namespace ?? '', changed, 'status');
-      this.#events.event(pod, 'Warning', 'NodeNotReady', 'Node is not ready');
-    }
+    return this.#pods.byIndex(ON_NODE, name).filter((pod) => !isFinished(pod) && isReady(pod));
   }
+
+  async #markNotReady(pod: Pod): Promise<void> {
+    const { clock, client } = this.#context;
+    const conditions = withCondition(pod.status.conditions ?? [], { type: 'Ready', status: 'False' }, clock.now());
+    const changed = { ...pod, status: { ...pod.status, conditions } };
+    await client.resource(PODS).update(pod.metadata.namespace ?? '', changed, 'status');
+    this.#events.event(pod, 'Warning', 'NodeNotReady', 'Node is not ready');
+  }
+}
+
+/** Returns the beta labels that are missing or differ from their successors, with the values that they should have. */
+function outdatedLabels({ metadata: { labels = {} } }: Node): Record<string, string> {
+  const outdated = RENAMED_LABELS.filter((name) => name in labels && labels[name] !== labels[`beta.${name}`]);
+  return Object.fromEntries(outdated.map((name) => [`beta.${name}`, labels[name]!]));
 }
 
 function awaitsEviction(node: Node): boolean {
@@ -186,8 +213,9 @@ function awaitsEviction(node: Node): boolean {
 }
 
 /** Returns what a check depends on, without the times of heartbeats. */
-function factsOf({ spec, status }: Node): unknown {
-  return [spec, (status?.conditions ?? []).map((condition) => [condition.type, condition.status])];
+function factsOf(node: Node): unknown {
+  const conditions = (node.status?.conditions ?? []).map(({ type, status }) => [type, status]);
+  return [node.spec, conditions, outdatedLabels(node)];
 }
 
 /**

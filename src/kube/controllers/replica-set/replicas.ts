@@ -1,8 +1,9 @@
 import type { Pod, ReplicaSet, ReplicationController } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Draft, Gvr, Informer, StartController } from '../../kit/index.js';
-import { controllerOf, lookUp, PODS, runController, soonest } from '../../kit/index.js';
+import { controllerOf, lookUp, PODS, soonest } from '../../kit/index.js';
 import type { ChildrenOptions } from '../children.js';
 import { Children } from '../children.js';
+import { Failures, runDuties } from '../failures.js';
 import { PodControl, podOfTemplate, RECHECK_MS } from '../pod-control.js';
 import { isActive, isTerminating, nextAvailable } from '../pods.js';
 import { writeStatus } from '../write-status.js';
@@ -47,26 +48,26 @@ class Replicas {
   }
 
   run(): Controller {
-    return runController(this.#context, {
+    return runDuties(this.#context, {
       name: this.#kind.name,
       sources: [this.#control.ownersFrom(this.#sets), this.#children],
       workers: WORKERS,
-      sync: (key) => this.#sync(key),
+      sync: (key, failures) => this.#sync(key, failures),
     });
   }
 
-  async #sync(key: string): Promise<number | undefined> {
+  async #sync(key: string, failures: Failures): Promise<number | undefined> {
     const { clock, client } = this.#context;
     const set = lookUp(this.#sets, key);
     if (set === undefined) return undefined;
     const act = this.#control.expectations.fulfilled(key) && !isTerminating(set);
-    const mine = await this.#children.claim(set);
+    const mine = await this.#children.claim(set, failures);
     const error = act ? await this.#scale(set, mine) : null;
     const now = clock.now();
     // While expectations are pending nothing is tried, so nothing new is known: keep the earlier failure.
     const failure = act ? failureOf(set, mine, error) : knownFailure(set);
-    await writeStatus(client.resource(this.#kind.gvr), set, replicaStatus(set, mine, failure, now));
-    if (error !== null) throw error;
+    if (error !== null) failures.add(error);
+    await failures.keep(writeStatus(client.resource(this.#kind.gvr), set, replicaStatus(set, mine, failure, now)));
     const recheck = this.#control.expectations.fulfilled(key) && act ? undefined : RECHECK_MS;
     return soonest([nextAvailable(mine, set.spec.minReadySeconds, now), recheck]);
   }
@@ -79,7 +80,9 @@ class Replicas {
     );
     const now = this.#context.clock.now();
     const remove = missing < 0 ? podsToDelete(mine, this.#family(set), Math.min(-missing, BURST), now) : [];
-    return (await this.#control.change(set, create, remove)).error;
+    const failures = new Failures();
+    await this.#control.change(set, { create, remove }, failures);
+    return failures.first ?? null;
   }
 
   /** Returns the pods of all sets with the same owner. Nodes with the most of them lose a pod first. */

@@ -4,10 +4,13 @@ import type { ControllerRevision, PodTemplateSpec } from '../../api/api-types.js
 import { narrowed } from '../../api/encoding/whole-json.js';
 import type { KubeObject } from '../../api/object.js';
 import type { ControllerContext, Informer, ResourceClient } from '../../kit/index.js';
-import { CONTROLLER_REVISIONS, controllerOf, controllerRef, isAlreadyExists, orNull } from '../../kit/index.js';
+import { CONTROLLER_REVISIONS, controllerOf, controllerRef, isAlreadyExists } from '../../kit/index.js';
 import { Children } from '../children.js';
+import type { Failures } from '../failures.js';
+import { tryAll } from '../failures.js';
 import { contentHash } from '../pod-template-hash.js';
 import { byAge } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 import { semanticallyEqual, sorted } from '../semantic-equality.js';
 
 /** Label of a pod with the hash of its revision. */
@@ -40,9 +43,9 @@ export class RevisionHistory {
   /**
    * Finds or creates the revision of the current template. An older one with the same content gets the newest number.
    */
-  async sync(owner: KubeObject): Promise<Revisions> {
+  async sync(owner: KubeObject, failures: Failures): Promise<Revisions> {
     const { namespace = '' } = owner.metadata;
-    const known = (await this.revisions.claim(owner)).sort(byNumber);
+    const known = (await this.revisions.claim(owner, failures)).sort(byNumber);
     let collisions: number | undefined = owner.status?.collisionCount;
     const last = known.at(-1);
     const data = templateData(owner);
@@ -53,7 +56,7 @@ export class RevisionHistory {
     if (equal !== undefined && equal === last) return { update: equal, all: known, collisions };
     const number = narrowed(BigInt(last?.revision ?? 0) + 1n) as number;
     if (equal !== undefined) {
-      const update = await this.#client.update(namespace, { ...equal, revision: number });
+      const update = (await failures.keep(this.#client.update(namespace, { ...equal, revision: number }))) ?? equal;
       return { update, all: [...known.filter((revision) => revision !== equal), update], collisions };
     }
     for (;;) {
@@ -97,9 +100,7 @@ export class RevisionHistory {
     const idle = all.filter(
       (revision) => !used.has(revision.metadata.name ?? '') && !used.has(hashOf(revision, this.#hashLabel)),
     );
-    for (const { metadata } of idle.slice(0, Math.max(0, idle.length - limit))) {
-      await orNull(this.#client.delete(metadata.namespace ?? '', metadata.name ?? ''));
-    }
+    await tryAll(idle.slice(0, Math.max(0, idle.length - limit)), (revision) => deleteSeen(this.#client, revision));
   }
 }
 

@@ -2,20 +2,13 @@
 
 import type { ControllerRevision, Pod, StatefulSet } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
-import {
-  keyOf,
-  lookUp,
-  on,
-  PERSISTENT_VOLUME_CLAIMS,
-  PODS,
-  runController,
-  STATEFUL_SETS,
-  slowStart,
-  soonest,
-} from '../../kit/index.js';
+import { keyOf, lookUp, on, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS, soonest } from '../../kit/index.js';
 import { Children } from '../children.js';
+import type { Failures } from '../failures.js';
+import { runDuties } from '../failures.js';
 import { RECHECK_MS } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
+import { Rejections } from '../rejections.js';
 import { REVISION_HASH, RevisionHistory, templateOf } from '../revisions/history.js';
 import { writeStatus } from '../write-status.js';
 import { newPod, ordinalOf } from './identity.js';
@@ -37,6 +30,7 @@ class StatefulSets {
   readonly #children: Children<StatefulSet, Pod>;
   readonly #history: RevisionHistory;
   readonly #pods: NumberedPods;
+  readonly #rejections = new Rejections();
 
   constructor(context: ControllerContext) {
     const { informers } = context;
@@ -59,42 +53,43 @@ class StatefulSets {
     const freedNames = on(this.#context.informers.of(PODS), (pod, { isDeleted }) =>
       isDeleted ? [keyOf(pod).replace(/-\d+$/, '')] : [],
     );
-    return runController(this.#context, {
+    return runDuties(this.#context, {
       name: NAME,
       sources: [on(this.#sets), this.#children, freedNames, this.#history.revisions, claims],
       workers: WORKERS,
-      sync: (key) => this.#sync(key),
+      sync: (key, failures) => this.#sync(key, failures),
     });
   }
 
-  async #sync(key: string): Promise<number | undefined> {
+  async #sync(key: string, failures: Failures): Promise<number | undefined> {
     const set = lookUp(this.#sets, key);
-    if (set === undefined) return undefined;
-    const { update, all, collisions } = await this.#history.sync(set);
-    const pods = await this.#children.claim(set, (pod) => ordinalOf(set, pod) >= 0);
+    if (set === undefined) return void this.#rejections.forget(key);
+    const { update, all, collisions } = await this.#history.sync(set, failures);
+    const pods = await this.#children.claim(set, failures, (pod) => ordinalOf(set, pod) >= 0);
     const current = all.find((revision) => revision.metadata.name === set.status.currentRevision) ?? update;
     const names = { current: current.metadata.name ?? '', update: update.metadata.name ?? '' };
     const now = this.#context.clock.now();
     const input = { set, pods, ...names, now };
     const steps = plan(input);
-    try {
-      await this.#carryOut(set, steps, { current, update });
-    } finally {
-      await writeStatus(this.#context.client.resource(STATEFUL_SETS), set, setStatus(input, collisions));
-    }
+    await this.#carryOut(set, steps, { current, update }, failures);
+    await failures.keep(writeStatus(this.#context.client.resource(STATEFUL_SETS), set, setStatus(input, collisions)));
     const used = [...Object.values(names), ...pods.map((pod) => pod.metadata.labels?.[REVISION_HASH] ?? '')];
-    if (!isTerminating(set)) await this.#history.truncate(set, all, new Set(used));
+    if (!isTerminating(set)) await failures.keep(this.#history.truncate(set, all, new Set(used)));
     const recheck = steps.some((step) => step.do === 'create') ? RECHECK_MS : undefined;
     return soonest([nextAvailable(pods, set.spec.minReadySeconds, now), recheck]);
   }
 
-  async #carryOut(set: StatefulSet, steps: readonly Step[], revisions: BothRevisions): Promise<void> {
-    if (set.spec.podManagementPolicy === 'Parallel') {
-      const { error } = await slowStart(steps.length, (i) => this.#take(set, steps[i]!, revisions));
-      if (error !== null) throw error;
-    } else {
-      for (const step of steps) await this.#take(set, step, revisions);
+  /** A step depends only on the earlier steps for the same pod. In an ordered set, the plan has no step that must wait. */
+  async #carryOut(set: StatefulSet, steps: readonly Step[], revisions: BothRevisions, failures: Failures) {
+    const byPod = new Map<string, Step[]>();
+    for (const step of steps) {
+      const ordinal = String(step.do === 'create' ? step.ordinal : ordinalOf(set, step.pod));
+      byPod.set(ordinal, [...(byPod.get(ordinal) ?? []), step]);
     }
+    const takeAll = async (ordinal: string): Promise<void> => {
+      for (const step of byPod.get(ordinal)!) await this.#take(set, step, revisions);
+    };
+    await this.#rejections.write(keyOf(set), [...byPod.keys()], String, takeAll, failures);
   }
 
   async #take(set: StatefulSet, step: Step, revisions: BothRevisions): Promise<void> {

@@ -1,15 +1,17 @@
 import type { PersistentVolumeClaim, Pod, StatefulSet } from '../../api/api-types.js';
 import type { ControllerContext, Draft, EventRecorder, ResourceClient } from '../../kit/index.js';
 import {
+  ApiStatusError,
   isAlreadyExists,
-  isConflict,
   isNamespaceTerminating,
-  isNotFound,
   orNull,
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
+  STATEFUL_SETS,
 } from '../../kit/index.js';
+import { tryAll } from '../failures.js';
 import { isTerminating, podPhase } from '../pods.js';
+import { deleteSeen } from '../seen-objects.js';
 import { claimOwners, claimsOf, hasIdentity, ordinalOf, withIdentity } from './identity.js';
 
 /** Whether the claim is being deleted, or will be collected because it belongs to an earlier pod of this name. */
@@ -48,12 +50,10 @@ export class NumberedPods {
   }
 
   async delete(set: StatefulSet, pod: Pod): Promise<void> {
-    const { namespace = '', name = '', uid = '' } = pod.metadata;
+    const { name = '' } = pod.metadata;
     try {
-      await this.#pods.delete(namespace, name, { preconditions: { uid } });
+      if (!(await deleteSeen(this.#pods, pod))) return;
     } catch (err) {
-      // On a conflict another pod has the name: this one is gone as well.
-      if (isNotFound(err) || isConflict(err)) return;
       this.#failed(set, 'FailedDelete', `delete Pod ${name} in StatefulSet ${set.metadata.name} failed error`, err);
       throw err;
     }
@@ -62,13 +62,18 @@ export class NumberedPods {
 
   /** Restores missing labels and claims, and sets the owners of claims by the retention policy. */
   async mend(set: StatefulSet, pod: Pod, scaledDown: boolean): Promise<void> {
-    await this.#ownClaims(set, pod, scaledDown);
-    if (scaledDown) return;
     const ordinal = ordinalOf(set, pod);
+    const repairs = claimsOf(set, ordinal).map((claim) => () => this.#ownClaim(set, claim, pod, scaledDown));
     // A running pod still has its volume, and its claim may be about to be restored by hand.
-    if (podPhase(pod) === 'Pending' && !this.#hasClaims(set, ordinal)) await this.#createClaims(set, pod);
-    if (hasIdentity(pod, ordinal)) return;
-    await this.#pods.update(pod.metadata.namespace ?? '', withIdentity(set, pod, ordinal));
+    if (!scaledDown && podPhase(pod) === 'Pending' && !this.#hasClaims(set, ordinal)) {
+      repairs.push(() => this.#createClaims(set, pod));
+    }
+    if (!scaledDown && !hasIdentity(pod, ordinal)) {
+      repairs.push(
+        async () => void (await this.#pods.update(pod.metadata.namespace ?? '', withIdentity(set, pod, ordinal))),
+      );
+    }
+    await tryAll(repairs, (repair) => repair());
   }
 
   event(set: StatefulSet, type: 'Normal' | 'Warning', reason: string, message: string): void {
@@ -85,46 +90,52 @@ export class NumberedPods {
   }
 
   async #createClaims(set: StatefulSet, pod: Draft<Pod>): Promise<void> {
-    for (const claim of claimsOf(set, ordinalOf(set, pod))) {
+    await tryAll(claimsOf(set, ordinalOf(set, pod)), async (claim) => {
       const { namespace = '', name } = claim.metadata;
       const known = this.#claim(claim);
       // Wait until the old claim is gone: the pod needs a new one of the same name.
       if (known !== undefined && isGoing(known, pod)) throw new Error(`pvc ${name} is being deleted`);
-      if (known !== undefined) continue;
+      if (known !== undefined) return;
       const where = `Pod ${pod.metadata.name} in StatefulSet ${set.metadata.name}`;
       const owners = claimOwners(set, claim, undefined, false);
       if (owners !== undefined) claim.metadata.ownerReferences = owners;
       try {
         await this.#claims.create(namespace, claim);
       } catch (err) {
-        if (isNamespaceTerminating(err)) continue;
+        if (isNamespaceTerminating(err)) return;
         if (isAlreadyExists(err)) {
           // The informer does not show this claim yet. Read it live, as it may be being deleted.
           const there = await orNull(this.#claims.get(namespace, name ?? ''));
           if (there === null || isGoing(there, pod)) throw new Error(`pvc ${name} is being deleted`);
-          continue;
+          return;
         }
         this.#failed(set, 'FailedCreate', `create Claim ${name} for ${where} failed error`, err);
         throw err;
       }
       this.#recordEvent(set, 'SuccessfulCreate', `create Claim ${name} ${where} success`);
-    }
+    });
   }
 
-  async #ownClaims(set: StatefulSet, pod: Pod, scaledDown: boolean): Promise<void> {
-    for (const draft of claimsOf(set, ordinalOf(set, pod))) {
-      const { namespace = '', name = '' } = draft.metadata;
-      // After this pod is gone nothing would set the claim's owner, and the claim would stay for ever. So read it live
-      // if the informer does not show it yet.
-      const claim = this.#claim(draft) ?? (scaledDown ? await orNull(this.#claims.get(namespace, name)) : null);
-      if (claim === null) continue;
-      const ownerReferences = claimOwners(set, claim, pod, scaledDown);
-      if (ownerReferences === undefined) continue;
-      await this.#claims.update(claim.metadata.namespace ?? '', {
-        ...claim,
-        metadata: { ...claim.metadata, ownerReferences },
-      });
-    }
+  async #ownClaim(set: StatefulSet, draft: Draft<PersistentVolumeClaim>, pod: Pod, scaledDown: boolean): Promise<void> {
+    const { namespace = '', name = '' } = draft.metadata;
+    // After this pod is gone nothing would set the claim's owner, and the claim would stay for ever. So read it live
+    // if the informer does not show it yet.
+    const claim = this.#claim(draft) ?? (scaledDown ? await orNull(this.#claims.get(namespace, name)) : null);
+    if (claim === null) return;
+    const ownerReferences = claimOwners(set, claim, pod, scaledDown);
+    if (ownerReferences === undefined) return;
+    await this.#mustBeCurrent(set);
+    await this.#claims.update(namespace, { ...claim, metadata: { ...claim.metadata, ownerReferences } });
+  }
+
+  /**
+   * A claim is deleted with its owner, so a set that is gone, or whose policy has changed, must not give it one.
+   * @throws a conflict if our copy of the set is outdated
+   */
+  async #mustBeCurrent({ metadata: { namespace = '', name = '', uid, generation } }: StatefulSet): Promise<void> {
+    const live = await orNull(this.#context.client.resource(STATEFUL_SETS).get(namespace, name));
+    if (live !== null && live.metadata.uid === uid && live.metadata.generation === generation) return;
+    throw new ApiStatusError(409, 'Conflict', `StatefulSet ${namespace}/${name} has changed`);
   }
 
   #recordEvent(set: StatefulSet, reason: string, message: string): void {
