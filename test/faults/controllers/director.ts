@@ -13,14 +13,11 @@ import {
   WIDGET_CRD,
   workloadManifest,
 } from './manifests.js';
-import { imageOf, isActive, NAMESPACE, nameOf, titleOf } from './objects.js';
+import { imageOf, isActive, NAMESPACE, nameOf, POD_SECURITY, titleOf } from './objects.js';
 import type { Scenario } from './scenarios/scenario.js';
 import type { Action } from './scenarios/steps.js';
 import { create, ignoreTooLate, resourceOf } from './world/client.js';
 import type { World } from './world/world.js';
-
-/** Admission rejects all pods of the scenarios in a namespace that enforces the level `restricted`. */
-const POD_SECURITY = 'pod-security.kubernetes.io/enforce';
 
 const inWords = (value: object): string =>
   inspect(JSON.parse(JSON.stringify(value)), { depth: 6, compact: true, breakLength: Infinity });
@@ -62,6 +59,7 @@ export class Director {
     const { history, kubelets } = this.#world;
     history.note('the faults have stopped, and all pods may become ready');
     kubelets.heal();
+    history.protectedTitles.clear();
     for (const object of history.all()) {
       const isPaused = Boolean(object.spec?.paused || object.spec?.suspend);
       // A CronJob would never stop writing.
@@ -86,6 +84,10 @@ export class Director {
       }
       case 'delete the CRD':
         return this.#delete(WIDGET_CRD);
+      case 'install the CRD again':
+        return this.#reinstall(manifest);
+      case 'protect':
+        return this.#protect(action);
       case 'delete the namespace':
         return this.#deleteNamespace();
       case 'create the namespace':
@@ -150,6 +152,25 @@ export class Director {
     const metadata = { ...manifest.metadata, resourceVersion: current.metadata.resourceVersion! };
     await resourceOf(user, manifest).update(metadata.namespace ?? '', { ...manifest, metadata });
     history.note(`the user replaces ${titleOf(manifest)}`);
+  }
+
+  async #reinstall(widget: KubeObject): Promise<void> {
+    const { loop, user, history } = this.#world;
+    await this.#delete(WIDGET_CRD);
+    await loop.sleep(100);
+    await create(user, WIDGET_CRD);
+    history.note('the user installs the CRD again');
+    await loop.sleep(100);
+    await this.#create(widget);
+  }
+
+  #protect({ kind, object: index }: Action & { does: 'protect' }): void {
+    const { history } = this.#world;
+    const objects = history.all(kind).filter(({ metadata }) => (metadata.namespace ?? NAMESPACE) === NAMESPACE);
+    const object = objects[index % objects.length];
+    if (object === undefined) return;
+    history.protectedTitles.add(titleOf(object));
+    history.note(`fault: a policy rejects each write of ${titleOf(object)} by a controller`);
   }
 
   /** A create is under way meanwhile, and slow admission may hold it until the namespace is gone. */

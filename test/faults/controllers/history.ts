@@ -1,6 +1,6 @@
 import type { Event } from '../../../src/base/wire/index.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
-import { isOwnedBy, nameOf, ownersOf, uidOf } from './objects.js';
+import { isOwnedBy, nameOf, nodeOf, ownersOf, titleOf, uidOf } from './objects.js';
 
 export interface Write {
   readonly atMs: number;
@@ -28,6 +28,10 @@ export class History {
   /** The wall time of the last rest. */
   restMs = 0;
   isCalm = false;
+  /** The titles of the objects of which a policy rejects each write by a controller. */
+  readonly protectedTitles = new Set<string>();
+  /** The uids of the objects that were created while the request of a controller was under way, with that controller. */
+  readonly unseen = new Map<string, string>();
   #restRevision = 0;
   /** By key in the store. */
   readonly #objects = new Map<string, KubeObject>();
@@ -72,6 +76,11 @@ export class History {
 
   disturb(): void {
     this.isCalm = false;
+  }
+
+  /** The policy for a node also covers its daemons, so that the creation of a pod with a random name can be rejected. */
+  isProtected(object: KubeObject): boolean {
+    return this.protectedTitles.has(titleOf(object)) || this.protectedTitles.has(`Node ${nodeOf(object)}`);
   }
 
   all(kind?: string): KubeObject[] {

@@ -20,7 +20,9 @@ const REVISIONS: Record<string, string> = {
 /** @param kind the kind of the step's workload */
 export function injectFault({ history, network }: World, fault: Fault | null, kind: string): void {
   if (fault === null) return;
-  if ('skips' in fault) {
+  if (fault.does === 'replace') {
+    network.replaceFaults.push({ ...fault });
+  } else if ('skips' in fault) {
     network.writeFaults.push({ ...fault });
   } else if (fault.does === 'slow admission') {
     history.note(`fault: the admission of creates is slow for ${fault.forMs} ms`);

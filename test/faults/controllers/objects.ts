@@ -5,6 +5,8 @@ import type { KubeObject, Loose } from '../../../src/kube/api/object.js';
 export const NAMESPACE = 'shop';
 /** A resource of the nodes, of which each pod needs one unit, unless it is a daemon. */
 export const SLOT = 'example.com/slot';
+/** Admission rejects all pods of the scenarios in a namespace that enforces the level `restricted`. */
+export const POD_SECURITY = 'pod-security.kubernetes.io/enforce';
 
 export const nameOf = (object: KubeObject): string => object.metadata.name!;
 export const uidOf = (object: KubeObject): string => object.metadata.uid!;
@@ -22,6 +24,10 @@ export const holds = (object: KubeObject, type: string): boolean => conditionOf(
 
 /** Returns the image of a pod, or of a workload's template. */
 export const imageOf = ({ spec }: KubeObject): string => (spec.template?.spec ?? spec).containers[0].image;
+/** Returns the node for which a DaemonSet has made the pod, and undefined for any other object. */
+export const nodeOf = ({ spec }: KubeObject): string =>
+  spec?.affinity?.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchFields[0]
+    .values[0];
 export const hasEnded = (pod: KubeObject): boolean => ['Succeeded', 'Failed'].includes(pod.status.phase);
 export const isActive = (pod: KubeObject): boolean => !hasEnded(pod) && !isDeleting(pod);
 export const isReady = (pod: KubeObject): boolean => holds(pod, 'Ready');

@@ -25,6 +25,8 @@ export interface Outcome {
 
 /** The time for which the last step and its fault take effect. A silent node loses its pods within it. */
 const AFTERMATH_MS = 40_000;
+/** A protected object stays so for this much longer, so that a CronJob which it holds up misses a scheduled time. */
+const PROTECTED_MS = 180_000;
 /** A run ends when its rules hold after this long without a write. The longest period of a controller is 30 s. */
 const QUIET_MS = 35_000;
 /** A work queue backs off for up to 1,000 s. That is longer than any other backoff, any resync and any drawn TTL. */
@@ -63,16 +65,24 @@ class Run {
   #lastWrite: Write | undefined;
 
   async perform(loop: EventLoop, scenario: Scenario, earlier: readonly Event[]): Promise<Outcome> {
-    const { steps, latencyMs } = scenario;
+    const { steps, latencyMs, secondServer } = scenario;
     const hasHeartbeats = steps.some(({ action }) => 'fate' in action && action.fate === 'falls silent');
     const onWrite = this.#check.bind(this);
-    const world = await startWorld(loop, { earlier, latencyMs, hasHeartbeats, log: this.#logger(), onWrite });
+    const world = await startWorld(loop, {
+      earlier,
+      latencyMs,
+      hasHeartbeats,
+      secondServer,
+      log: this.#logger(),
+      onWrite,
+    });
     this.#world = world;
     try {
       const director = new Director(world, scenario);
       await director.takeSteps();
       await loop.sleep(AFTERMATH_MS);
       world.network.heal();
+      if (world.history.protectedTitles.size > 0) await loop.sleep(PROTECTED_MS);
       await this.#waitFor(() => this.#checker.checkObjects('afterFaults', world.history));
       await director.heal();
       await this.#waitForEnd(QUIET_MS);

@@ -173,7 +173,7 @@ const controllers = [
     'rejected-pod-stops-job-status',
     'job/sync',
     'const status = this.#status(',
-    'if (error !== null) throw error; const status = this.#status(',
+    'if (failures.first) throw failures.first; const status = this.#status(',
   ),
 ];
 
@@ -207,6 +207,41 @@ const lifecycle: PlantedBug[] = [
     'false',
   ),
   controllerBug('replaced-volume-stays-unprotected', 'storage-protection', 'if (!isProtected)', 'if (false)'),
+];
+
+/** The opening of a call that takes the arguments of `tryAll`, and ends at the first failure. */
+const UNTIL_FAILURE = '(async (items, act) => { for (const item of items) await act(item); })(';
+
+/** Keel 0.12.0 wrote to objects by their name alone, and let the failure of one object hold up others. */
+const isolation: PlantedBug[] = [
+  controllerBug(
+    'revision-deleted-by-name',
+    'revisions/history',
+    'deleteSeen(this.#client, revision)',
+    'this.#client.delete(revision.metadata.namespace, revision.metadata.name)',
+  ),
+  controllerBug(
+    'slice-deleted-by-name',
+    'endpoint-slices/slice-writer',
+    'deleteSeen(client, slice)',
+    'client.delete(namespace, slice.metadata.name)',
+  ),
+  controllerBug('protected-pod-stops-collection', 'pod-gc', 'failures.keep(tryAll(victims,', `(${UNTIL_FAILURE}victims,`),
+  controllerBug('protected-pod-keeps-others-ready', 'node-lifecycle/index', 'tryAll(unready,', `${UNTIL_FAILURE}unready,`),
+  controllerBug('protected-revision-keeps-others', 'revisions/history', 'tryAll(idle', `${UNTIL_FAILURE}idle`),
+  controllerBug(
+    'protected-job-stops-schedule',
+    'cron-job/sync',
+    'this.#parts.failures.keep(tryAll(this.#surplus(),',
+    '(tryAll(this.#surplus(),',
+  ),
+  controllerBug('protected-pod-stops-deadline', 'job/sync', 'failures.keep(tryAll(pods, stop))', 'tryAll(pods, stop)'),
+  controllerBug(
+    'protected-pod-stops-update',
+    'daemon-set/index',
+    'rejections.inTurn(key, this.#nodes.list(), keyOf)',
+    'this.#nodes.list()',
+  ),
 ];
 
 /** Each breaks a rule of the controllers that none of the bugs above breaks. */
@@ -278,4 +313,4 @@ const elections: PlantedBug[] = [
   },
 ];
 
-export const PLANTED_BUGS = { classic, tuning, holdout, elections, controllers, lifecycle, rules, upstream };
+export const PLANTED_BUGS = { classic, tuning, holdout, elections, controllers, lifecycle, isolation, rules, upstream };

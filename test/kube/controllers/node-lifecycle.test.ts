@@ -154,6 +154,25 @@ describe('the pod garbage collector', () => {
   });
 });
 
+test('a node is not lost while only the informer of Leases is silent, but is once its Lease stands still', async () => {
+  const world = new HandWorld();
+  const lease = (second: number): KubeObject => {
+    const metadata = { name: 'n', namespace: 'kube-node-lease' };
+    return { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec: { renewTime: `${second}` } };
+  };
+  world.tell(NODES, node({ Ready: 'True' }));
+  world.tell(LEASES, lease(0));
+  const controller = nodeLifecycle()(world.context);
+  for (let second = 10; second <= 200; second += 10) {
+    world.put(LEASES, lease(second));
+    await world.clock.pass(10_000);
+  }
+  expect(world.writes).toEqual([]);
+  await world.clock.pass(110_000);
+  expect(world.writes[0]).toBe('update nodes /n');
+  await controller.stop();
+});
+
 describe('a clock that jumps forward', () => {
   const HOUR = 3_600_000;
 
@@ -163,7 +182,7 @@ describe('a clock that jumps forward', () => {
     const controller = nodeLifecycle()(world.context);
     await world.clock.pass(6000);
     world.clock.set(HOUR);
-    await world.clock.pass(30_000);
+    await world.clock.pass(43_000);
     expect(world.writes).toEqual([]);
     await world.clock.pass(10_000);
     expect(world.writes[0]).toBe('update nodes /n');
@@ -278,6 +297,14 @@ describe('the node lifecycle controller', () => {
     clock.skip(41_000);
     await gone('patient');
     await gone('long');
+  });
+
+  test('keeps the beta labels for the operating system and the architecture in step with the stable ones', async () => {
+    const labels = { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'arm64', 'beta.kubernetes.io/arch': 'amd64' };
+    await world.create(NODES, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'labelled', labels } });
+    await expect
+      .poll(async () => (await world.get(NODES, '', 'labelled'))!.metadata.labels)
+      .toEqual({ ...labels, 'beta.kubernetes.io/os': 'linux', 'beta.kubernetes.io/arch': 'arm64' });
   });
 
   test('evicts a pod when its toleration expires', async () => {

@@ -23,6 +23,7 @@ async function expectRulesKept(kind: Workload['kind'], spec: object, more: Parti
     hasService: false,
     restarts: false,
     slowMethod: null,
+    secondServer: null,
     fault: null,
     latencyMs: 2 as const,
   };

@@ -155,7 +155,7 @@ describe('StatefulSet planning', () => {
     const written: KubeObject[] = [];
     const client = {
       create: async () => Promise.reject(new ApiStatusError(409, 'AlreadyExists', 'there')),
-      get: async () => claim,
+      get: async (_: string, name: string) => (name === 'db' ? owner : claim),
       update: async (_: string, object: KubeObject) => void written.push(object),
     };
     const context = { client: { resource: () => client }, informers: { of: () => ({ get: () => undefined }) } };

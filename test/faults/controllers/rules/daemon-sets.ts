@@ -1,17 +1,12 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
-import { imageOf, isActive, isAvailable, nameOf, titleOf } from '../objects.js';
+import { imageOf, isActive, isAvailable, nameOf, nodeOf, titleOf } from '../objects.js';
 import type { Rule } from './rule.js';
 import { NOT_APPLICABLE, victimOf, wrongNames, wrongStatus } from './rule.js';
 
 const POD_WRITES = { kind: 'Pod', actor: 'daemonset-controller', needsCalm: true };
 
-function nodeOf({ spec }: KubeObject): string {
-  const [term] = spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms;
-  return term.matchFields[0].values[0];
-}
-
-function eligibleNodes(history: History): string[] {
+export function eligibleNodes(history: History): string[] {
   return history
     .all('Node')
     .filter(({ metadata, spec }) => metadata.labels?.pool === 'main' && !spec?.taints?.length)

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { History } from '../history.js';
-import { hasFinalizer, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf, usesClaim } from '../objects.js';
+import { hasFinalizer, holds, isDeleting, isOwnedBy, nameOf, ownersOf, titleOf, uidOf, usesClaim } from '../objects.js';
+import { SERVER } from '../world/api-server.js';
 import { awaitsReplacement } from './jobs.js';
 import type { Rule } from './rule.js';
 import { NOT_APPLICABLE, victimOf } from './rule.js';
@@ -33,6 +34,30 @@ function isInUse(object: KubeObject, history: History): boolean {
 }
 
 export const DELETION_RULES: Rule[] = [
+  {
+    says: 'No write of a controller reaches an object that has replaced the one that it saw',
+    upstream: 'DeleteOptions.Preconditions; Keel names the uid in more writes than Kubernetes does',
+    onWrite({ actor: writer, before, object }, history) {
+      if (!history.unseen.has(uidOf(object))) return NOT_APPLICABLE;
+      const isUnseen = before !== undefined && history.unseen.get(uidOf(object)) === writer;
+      return isUnseen && `${writer} writes the new ${titleOf(object)}`;
+    },
+  },
+  {
+    says: 'A server deletes custom objects, and reports that it does, only while their CRD is being deleted',
+    upstream: 'apiextensions-apiserver: sync of the CRDFinalizer, whose first write fails for an outdated CRD',
+    actor: SERVER,
+    onWrite(write, history) {
+      const { object } = write;
+      const crd = history.all('CustomResourceDefinition')[0];
+      if (object.kind === 'Widget' && victimOf(write)) {
+        return crd && !isDeleting(crd) && `${titleOf(object)} belongs to a CRD that was installed again`;
+      }
+      return object === crd
+        ? holds(crd, 'Terminating') && !isDeleting(crd) && 'the new CRD is Terminating'
+        : NOT_APPLICABLE;
+    },
+  },
   {
     says: 'Nothing with a living owner is collected, and nothing without owners',
     upstream: 'garbagecollector: attemptToDeleteItem and classifyReferences',

@@ -9,6 +9,7 @@ import { ENDPOINT_RULES } from './endpoints.js';
 import { JOB_RULES } from './jobs.js';
 import { LIMIT_RULES } from './limits.js';
 import { NODE_RULES } from './nodes.js';
+import { PROTECTED_OBJECT_RULES } from './protected-objects.js';
 import { REPLICA_SET_RULES } from './replica-sets.js';
 import type { Finding, Rule, Stage, Violation } from './rule.js';
 import { NOT_APPLICABLE } from './rule.js';
@@ -44,6 +45,7 @@ const RULES = [
   ...CRON_JOB_RULES,
   ...ENDPOINT_RULES,
   ...LIMIT_RULES,
+  ...PROTECTED_OBJECT_RULES,
   RESTART_CHANGES_NOTHING,
 ];
 

@@ -129,11 +129,11 @@ export const JOB_RULES: Rule[] = [
     upstream: 'job: syncJob, which writes the status before it returns the error of manageJob',
     kind: 'Job',
     afterFaults(job, history) {
-      if (isDeleting(job) || isFinished(job) || job.spec.suspend) return NOT_APPLICABLE;
+      if (isDeleting(job) || isFinished(job) || job.spec.suspend || history.isProtected(job)) return NOT_APPLICABLE;
       if (job.status.startTime === undefined) return `${titleOf(job)} has no start time`;
       const waiting = history
         .ownedBy(job, 'Pod')
-        .find((pod) => pod.status.phase === 'Succeeded' && hasFinalizer(pod, TRACKING));
+        .find((pod) => pod.status.phase === 'Succeeded' && hasFinalizer(pod, TRACKING) && !history.isProtected(pod));
       return waiting && `${titleOf(job)} has not counted ${titleOf(waiting)}`;
     },
   },

@@ -12,12 +12,15 @@ import {
   deleteClaim,
   deleteCrd,
   deleteNamespace,
+  deleteService,
   deletions,
   evict,
   faultsOf,
   INFORMERS,
   mishaps,
   pause,
+  protect,
+  reinstallCrd,
   replace,
   rollouts,
   scale,
@@ -49,6 +52,8 @@ const steady = (slowMethod: string): Pace => ({
   slowMethods: [null, slowMethod, slowMethod],
 });
 
+const secondServers = fc.record({ lagMs: among(300, 2000, 8000), servesControllers: fc.boolean() });
+
 function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<Action>, pace = HECTIC) {
   const { informers = INFORMERS, restartsOneIn = 4 } = pace;
   const faults = faultsOf(informers);
@@ -74,6 +79,8 @@ function scenariosOf(workloads: fc.Arbitrary<Workload[]>, actions: fc.Arbitrary<
     slowMethod: among(...pace.slowMethods),
     /** Whether the API server and the controllers start anew after the end. */
     restarts: between(1, restartsOneIn).map((lot) => lot === restartsOneIn),
+    /** A second API server, which hears of each write that much later until the faults stop. It doubles the cost of a start. */
+    secondServer: fc.oneof(weighted(15, fc.constant(null)), weighted(1, secondServers)),
     seed: fc.noShrink(fc.nat()),
   });
 }
@@ -186,7 +193,64 @@ const lateCreates = scenariosOf(
   },
 ).map((scenario) => ({ ...scenario, fault: { does: 'slow admission', forMs: 20_000 } as const }));
 
+/** The second server hears of the deletion of the CRD only after it was installed again. */
+const lateServers = fc
+  .tuple(scenariosOf(fc.tuple(WORKLOADS.Widget), fc.oneof(reinstallCrd, ...deletions), steady('GET')), secondServers)
+  .map(([scenario, secondServer]) => ({ ...scenario, secondServer }));
+
+/** It keeps no old revision or Job, so that each rollout and each run of a CronJob ends with a deletion. */
+const forgetful = (...kinds: (keyof typeof WORKLOADS)[]) =>
+  fc.oneof(...kinds.map((kind) => WORKLOADS[kind])).map(({ kind, spec }): Workload[] => {
+    const limit = kind === 'CronJob' ? 'successfulJobsHistoryLimit' : 'revisionHistoryLimit';
+    return [{ kind, spec: { ...spec, [limit]: 0 }, readiness: 'soon' }];
+  });
+
+/** Each object that a controller deletes has just been replaced. */
+const replacedVictims = scenariosOf(
+  forgetful('DaemonSet', 'StatefulSet', 'Deployment'),
+  fc.oneof(...rollouts, { ...deleteService, weight: 10 }),
+  steady('PUT'),
+).map((scenario) => ({
+  ...scenario,
+  hasService: true,
+  fault: { does: 'replace', method: 'DELETE', skips: 0, strikes: 25 } as const,
+}));
+
+/** An object of one of the kinds is protected before the other steps. */
+function besideProtected(
+  kinds: string[],
+  workloads: fc.Arbitrary<Workload[]>,
+  actions: fc.WeightedArbitrary<Action>[],
+  afterMs = 10_000,
+) {
+  const others = scenariosOf(workloads, fc.oneof(...actions), { ...HECTIC, stepsMax: 3 });
+  return fc.tuple(others, protect(...kinds).arbitrary).map(([scenario, action]) => ({
+    ...scenario,
+    steps: [{ afterMs, workload: 0, fault: null, action }, ...scenario.steps],
+  }));
+}
+
+const SETS = ['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet'] as const;
+const lateJobs = job.map((spec): Workload[] => [
+  { kind: 'Job', spec: { ...spec, activeDeadlineSeconds: 15 }, readiness: 'never' },
+]);
+const protectedObjects = [
+  besideProtected(['Pod'], fc.tuple(WORKLOADS.DaemonSet, WORKLOADS.DaemonSet), [strikeNode]),
+  besideProtected(['Pod', 'Node', 'ControllerRevision'], forgetful('DaemonSet'), [...rollouts, ...mishaps]),
+  besideProtected(['Pod', 'ControllerRevision'], forgetful('StatefulSet'), [...rollouts, scale, scale, ...mishaps]),
+  besideProtected(['Pod', 'ReplicaSet'], forgetful('Deployment'), [...rollouts, scale, ...mishaps]),
+  besideProtected(['Pod', 'Job'], lateJobs, [scale, pause, ...mishaps]),
+  besideProtected(['Job'], forgetful('CronJob'), [correct, strikeNode], 55_500),
+  besideProtected(['Pod', 'ConfigMap', ...SETS], fc.tuple(workload, workload), [
+    { ...deleteNamespace, weight: 30 },
+    ...mishaps,
+  ]),
+];
+
 export const scenarios = fc.oneof(
+  ...protectedObjects.map((kind) => weighted(1, kind)),
+  weighted(2, replacedVictims),
+  weighted(1, lateServers),
   weighted(2, competingClaims),
   weighted(2, editedVolumes),
   weighted(1, blockingClaims),

@@ -23,6 +23,9 @@ export const rollouts = [action(14, 'roll out', { readiness }), action(3, 'roll 
 export const scale = action(5, 'scale', { replicas: between(0, 4) });
 export const pause = action(3, 'pause or resume', {});
 export const deleteCrd = action(12, 'delete the CRD', {});
+export const reinstallCrd = action(12, 'install the CRD again', {});
+/** From then on, a policy rejects each write of the object by a controller, until all pods may become ready. */
+export const protect = (...kinds: string[]) => action(1, 'protect', { kind: among(...kinds), object: between(0, 5) });
 export const deleteNamespace = action(1, 'delete the namespace', {});
 export const createNamespace = action(1, 'create the namespace', {});
 export const deletions = [
@@ -43,6 +46,7 @@ export const strikeNode = action(3, 'strike a node', {
   node,
   fate: among('is deleted', 'changes its pool', 'falls silent'),
 });
+export const deleteService = action(1, 'delete the Service', { propagationPolicy, createsAgain: fc.boolean() });
 export const mishaps = [
   action(8, 'strike a pod', {
     pod: between(0, 3),
@@ -50,7 +54,7 @@ export const mishaps = [
   }),
   strikeNode,
   action(2, 'forbid new pods', {}),
-  action(1, 'delete the Service', { propagationPolicy, createsAgain: fc.boolean() }),
+  deleteService,
   replace,
   ...deletions,
 ];
@@ -91,8 +95,9 @@ export function faultsOf(informers: string[]) {
     action(1, 'crash', { skips, strikes: among(1) }),
     action(2, 'reject', { skips, strikes: among(1, 3, 25) }),
     action(2, 'lose', { skips, strikes: among(1, 3) }),
+    action(1, 'replace', { method: among('DELETE', 'PATCH', 'PUT'), skips, strikes: among(1, 3, 25) }),
   );
 }
 
-export type Action = Drawn<typeof anyAction>;
+export type Action = Drawn<typeof anyAction | typeof reinstallCrd.arbitrary | ReturnType<typeof protect>['arbitrary']>;
 export type Fault = Drawn<ReturnType<typeof faultsOf>>;

@@ -3,9 +3,13 @@ import type { IncomingMessage } from 'node:http';
 import { Readable, Writable } from 'node:stream';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import type { Logger } from '../../../../src/base/util/interfaces/log.js';
+import type { Dialer } from '../../../../src/client/core/transport.js';
+import { ApiError } from '../../../../src/kube/api/api-error.js';
+import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { newTokenKey } from '../../../../src/kube/apiserver/authn/index.js';
 import type { ApiResponse } from '../../../../src/kube/apiserver/http/exchange.js';
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
+import type { AdmissionRequest } from '../../../../src/kube/apiserver/rest/admission.js';
 import { usualRanges } from '../../../../src/kube/app/address-ranges.js';
 import { startRestoring } from '../../../../src/kube/app/bootstrap.js';
 import type { KubeOptions } from '../../../../src/kube/app/options.js';
@@ -16,7 +20,6 @@ import { TimedClient } from '../../../../src/kube/app/timed-client.js';
 import type { Answer } from '../../../../src/kube/kit/http-response.js';
 import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';
 import type { EventLoop } from './event-loop.js';
-import type { MemoryStore } from './memory-store.js';
 
 export interface Request {
   readonly actor: string;
@@ -33,10 +36,15 @@ export interface Server {
   writer(): string;
   /** Stands for a validating webhook on the creates in namespaces. It returns a promise if the create has to wait. */
   webhook: () => Promise<void> | undefined;
+  /** Stands for a policy. It returns whether the write is rejected. */
+  policy: (actor: string, object: KubeObject) => boolean;
   /** Stops the server with its own loops, and starts a new one on the same store. Requests wait meanwhile. */
   restart(): Promise<void>;
   stop(): Promise<void>;
 }
+
+/** The actor of the writes that a server makes by itself. */
+export const SERVER = 'the API server';
 
 const ADMIN = { certificate: { commonName: 'kubernetes-admin', organizations: ['system:masters'] } };
 const tokenKey = newTokenKey();
@@ -51,7 +59,7 @@ const SITE: Site = {
   listen: async () => 6443,
 };
 
-export async function startServer(loop: EventLoop, store: MemoryStore, log: Logger): Promise<Server> {
+export async function startServer(loop: EventLoop, store: Dialer, log: Logger): Promise<Server> {
   const writing = new Set<Request>();
   const waitForWebhook = async (): Promise<void> => {
     const request = [...writing].at(-1);
@@ -61,9 +69,15 @@ export async function startServer(loop: EventLoop, store: MemoryStore, log: Logg
     await wait;
     writing.add(request);
   };
-  let running = openServer(loop, store, log, waitForWebhook);
+  const admit = async ({ operation, kind, object, oldObject }: AdmissionRequest): Promise<void> => {
+    if (operation === 'CREATE' && kind.namespaced) await waitForWebhook();
+    const target = oldObject ?? object;
+    if (target && server.policy(server.writer(), target)) throw new ApiError(403, 'Forbidden', 'a policy protects it');
+  };
+  let running = openServer(loop, store, log, admit);
   const server: Server = {
-    writer: () => [...writing].at(-1)?.actor ?? 'the API server',
+    writer: () => [...writing].at(-1)?.actor ?? SERVER,
+    policy: () => false,
     webhook: () => undefined,
     async send(request, watch) {
       const response = new Response(watch?.onLine);
@@ -75,7 +89,7 @@ export async function startServer(loop: EventLoop, store: MemoryStore, log: Logg
       return { status: response.statusCode, body: response.body, retryAfterMs: undefined };
     },
     async restart() {
-      running = server.stop().then(() => openServer(loop, store, log, waitForWebhook));
+      running = server.stop().then(() => openServer(loop, store, log, admit));
       await running;
     },
     stop: async () => (await running).stop(),
@@ -84,7 +98,12 @@ export async function startServer(loop: EventLoop, store: MemoryStore, log: Logg
   return server;
 }
 
-async function openServer(loop: EventLoop, store: MemoryStore, log: Logger, waitForWebhook: () => Promise<void>) {
+async function openServer(
+  loop: EventLoop,
+  store: Dialer,
+  log: Logger,
+  admit: (request: AdmissionRequest) => Promise<void>,
+) {
   // The store never fails, so the long timers of its client, for timeouts and probes, never fire.
   const timers = {
     set: (ms: number, fire: () => void) => ms < 100 && loop.set(ms, fire),
@@ -99,7 +118,7 @@ async function openServer(loop: EventLoop, store: MemoryStore, log: Logger, wait
   const access = await openAccess(options, registry, SITE, onClose);
   const validate = access.admission.validate.bind(access.admission);
   access.admission.validate = async (request) => {
-    if (request.operation === 'CREATE' && request.kind.namespaced) await waitForWebhook();
+    await admit(request);
     return validate(request);
   };
   const { server, builtIns } = await openApi(options, { client, registry }, SITE, access, [], onClose);

@@ -6,6 +6,7 @@ import { OK } from '../../../../src/client/core/status.js';
 import type { Connection, Dialer, Stream, StreamHandlers } from '../../../../src/client/core/transport.js';
 
 type Range = { readonly key: string; readonly rangeEnd: string };
+type Carry = (deliver: () => void) => void;
 type Send = (response: Partial<wire.WatchResponse>) => void;
 
 const covers = ({ key, rangeEnd }: Range, other: string): boolean => other === key || (other > key && other < rangeEnd);
@@ -30,13 +31,22 @@ export class MemoryStore implements Dialer {
   }
 
   dial(): Connection {
+    return this.#connect((deliver) => this.#timers.defer(deliver));
+  }
+
+  /** Returns the store as a client sees it whose watches get each response only when `carry` delivers it. */
+  behind(carry: Carry): Dialer {
+    return { dial: () => this.#connect(carry) };
+  }
+
+  #connect(carry: Carry): Connection {
     return {
       unary: (path, request, _options, done) => {
         const response = this.#respond(path, request);
         void Promise.resolve().then(() => done(OK, response));
         return { cancel() {} };
       },
-      stream: (_path, _options, handlers) => this.#watchStream(handlers),
+      stream: (_path, _options, handlers) => this.#watchStream(handlers, carry),
       close() {},
     };
   }
@@ -92,11 +102,11 @@ export class MemoryStore implements Dialer {
     this.#onWrite(event);
   }
 
-  #watchStream(handlers: StreamHandlers): Stream {
+  #watchStream(handlers: StreamHandlers, carry: Carry): Stream {
     let isOpen = true;
     const send: Send = (response) => {
       const bytes = wire.WatchResponse.encode({ ...wire.makeWatchResponse(), header: this.#header, ...response });
-      this.#timers.defer(() => isOpen && handlers.message(bytes));
+      carry(() => isOpen && handlers.message(bytes));
     };
     return {
       send: (bytes) => {

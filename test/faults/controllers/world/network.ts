@@ -1,8 +1,12 @@
+import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { Answer } from '../../../../src/kube/kit/http-response.js';
 import { refusal } from '../../../../src/kube/kit/http-response.js';
 import type { History } from '../history.js';
+import { NAMESPACE, titleOf, uidOf } from '../objects.js';
+import { REPLACEABLE } from '../replace-object.js';
 import type { Request, Server } from './api-server.js';
 import type { Link } from './client.js';
+import { pluralOf as pluralOfKind } from './client.js';
 import type { EventLoop } from './event-loop.js';
 
 /** A fault that strikes writes of the controllers. */
@@ -12,6 +16,13 @@ export interface WriteFault {
   skips: number;
   strikes: number;
   isNoted?: boolean;
+}
+
+/** Replaces the object of a controller's write just before that write arrives. */
+export interface ReplaceFault {
+  readonly method: string;
+  skips: number;
+  strikes: number;
 }
 
 const REJECTED: Answer = { status: 500, body: 'the write was rejected', retryAfterMs: undefined };
@@ -33,9 +44,14 @@ const pluralOf = ({ path }: Request): string => /(\w+)(\?|$)/.exec(path)![1]!;
 /** Carries the requests and watches of the controllers, with delays and faults. It tells the history when nothing is under way. */
 export class Network {
   writeFaults: WriteFault[] = [];
+  replaceFaults: ReplaceFault[] = [];
+  /** The time by which the second server hears of each write later than the first. */
+  serverLagMs = 0;
   /** The number of faults that have met a request or an event. */
   struck = 0;
   onCrash = (): void => {};
+  /** @returns the new object, unless it could not be created */
+  replace = async (_object: KubeObject): Promise<KubeObject | undefined> => undefined;
   readonly #loop: EventLoop;
   readonly #server: Server;
   readonly #history: History;
@@ -47,6 +63,8 @@ export class Network {
   /** By controller or HTTP method. */
   readonly #slowUntilMs = new Map<string, number>();
   #slowAdmissionUntilMs = 0;
+  /** The titles of the objects that were replaced. Each is replaced once, so that the retry of its write passes. */
+  readonly #replaced = new Set<string>();
   #underWay = 0;
   #restTimer: unknown;
 
@@ -56,6 +74,11 @@ export class Network {
     this.#history = history;
     this.#latencyMs = latencyMs;
     server.webhook = () => this.#admit();
+    server.policy = (actor, object) => {
+      const isRejected = !actor.startsWith('the ') && history.isProtected(object);
+      if (isRejected) this.struck++;
+      return isRejected;
+    };
   }
 
   /** Holds the events of a resource back. If they are lost, its informer has to list again afterwards. */
@@ -77,6 +100,8 @@ export class Network {
     this.#slowAdmissionUntilMs = 0;
     this.#slowUntilMs.clear();
     this.writeFaults = [];
+    this.replaceFaults = [];
+    this.serverLagMs = 0;
     this.#stalls.clear();
   }
 
@@ -132,7 +157,7 @@ export class Network {
     const { actor, method, path } = request;
     if (path.includes('?limit=')) this.#expired.delete(pluralOf(request));
     const fault = method === 'GET' ? undefined : this.#nextFault();
-    if (fault === undefined) return this.#server.send(request);
+    if (fault === undefined) return this.#sendAfterReplacing(request);
     this.struck++;
     const what = `${method} ${path.replace(/.*\/v1\/(namespaces\/\w+\/)?/, '')} of ${actor}`;
     if (fault.does === 'reject') {
@@ -149,6 +174,32 @@ export class Network {
     this.#history.note(`fault: the response to ${what} is lost`);
     this.#history.disturb();
     return null;
+  }
+
+  async #sendAfterReplacing(request: Request): Promise<Answer> {
+    const old = this.#dueForReplacing(request);
+    const successor = old && (await this.replace(old));
+    if (successor === undefined) return this.#server.send(request);
+    this.struck++;
+    this.#history.note(`fault: the user replaces ${titleOf(successor)} before a ${request.method} of ${request.actor}`);
+    this.#history.unseen.set(uidOf(successor), request.actor);
+    const response = await this.#server.send(request);
+    this.#history.unseen.set(uidOf(successor), 'nobody');
+    return response;
+  }
+
+  #dueForReplacing({ method, path }: Request): KubeObject | undefined {
+    const fault = this.replaceFaults.find((each) => each.method === method && each.strikes > 0);
+    if (fault === undefined) return undefined;
+    const [, plural, name] = path.split(`/namespaces/${NAMESPACE}`)[1]?.split(/[/?]/) ?? [];
+    const kind = REPLACEABLE.find((each) => pluralOfKind(each) === plural);
+    const object = this.#history
+      .all(kind ?? '')
+      .find(({ metadata }) => metadata.namespace === NAMESPACE && metadata.name === name);
+    if (object === undefined || this.#replaced.has(titleOf(object)) || fault.skips-- > 0) return undefined;
+    fault.strikes--;
+    this.#replaced.add(titleOf(object));
+    return object;
   }
 
   #nextFault(): WriteFault | undefined {
