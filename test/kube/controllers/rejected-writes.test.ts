@@ -30,10 +30,15 @@ test('a lost node that cannot be tainted does not keep the other nodes of its zo
     const conditions = [{ type: 'Ready', status }];
     world.tell(NODES, { apiVersion: 'v1', kind: 'Node', metadata: { name }, spec: {}, status: { conditions } });
   }
-  const controller = nodeLifecycle(3_600_000)(rejecting(world, ({ metadata }) => metadata.name === 'protected'));
+  const evicting = new Set<string | undefined>();
+  const context = rejecting(world, (node) => {
+    if (isEvicting(node as Node)) evicting.add(node.metadata.name);
+    return node.metadata.name === 'protected';
+  });
+  const controller = nodeLifecycle(3_600_000)(context);
   await world.apply(NODES);
   await world.clock.pass(5000);
-  expect(isEvicting(world.there(NODES, '/lost') as Node)).toBe(true);
+  expect(evicting).toContain('lost');
   await controller.stop();
 });
 

@@ -198,16 +198,16 @@ const lateServers = fc
   .tuple(scenariosOf(fc.tuple(WORKLOADS.Widget), fc.oneof(reinstallCrd, ...deletions), steady('GET')), secondServers)
   .map(([scenario, secondServer]) => ({ ...scenario, secondServer }));
 
-/** It keeps no old revision or Job, so that each rollout and each run of a CronJob ends with a deletion. */
-const forgetful = (...kinds: (keyof typeof WORKLOADS)[]) =>
-  fc.oneof(...kinds.map((kind) => WORKLOADS[kind])).map(({ kind, spec }): Workload[] => {
-    const limit = kind === 'CronJob' ? 'successfulJobsHistoryLimit' : 'revisionHistoryLimit';
-    return [{ kind, spec: { ...spec, [limit]: 0 }, readiness: 'soon' }];
-  });
+/** It keeps no old revision, so that each rollout ends with a deletion. */
+const forgetful = (kind: keyof typeof WORKLOADS, more = {}) =>
+  WORKLOADS[kind].map(({ spec }): Workload[] => [
+    { kind, spec: { ...spec, revisionHistoryLimit: 0, ...more }, readiness: 'soon' },
+  ]);
+const forgetfulSets = fc.oneof(forgetful('DaemonSet'), forgetful('StatefulSet'), forgetful('Deployment'));
 
 /** Each object that a controller deletes has just been replaced. */
 const replacedVictims = scenariosOf(
-  forgetful('DaemonSet', 'StatefulSet', 'Deployment'),
+  forgetfulSets,
   fc.oneof(...rollouts, { ...deleteService, weight: 10 }),
   steady('PUT'),
 ).map((scenario) => ({
@@ -216,35 +216,51 @@ const replacedVictims = scenariosOf(
   fault: { does: 'replace', method: 'DELETE', skips: 0, strikes: 25 } as const,
 }));
 
-/** An object of one of the kinds is protected before the other steps. */
+/** An object of one of the kinds is protected first. Then come the `needed` actions, and then the drawn steps. */
 function besideProtected(
   kinds: string[],
   workloads: fc.Arbitrary<Workload[]>,
-  actions: fc.WeightedArbitrary<Action>[],
+  needed: fc.Arbitrary<Action[]>,
   afterMs = 10_000,
 ) {
-  const others = scenariosOf(workloads, fc.oneof(...actions), { ...HECTIC, stepsMax: 3 });
-  return fc.tuple(others, protect(...kinds).arbitrary).map(([scenario, action]) => ({
+  const actions = fc.oneof(...rollouts, scale, scale, ...mishaps);
+  const drawn = scenariosOf(workloads, actions, { ...HECTIC, stepsMax: 2 });
+  return fc.tuple(drawn, protect(...kinds).arbitrary, needed).map(([scenario, first, next]) => ({
     ...scenario,
-    steps: [{ afterMs, workload: 0, fault: null, action }, ...scenario.steps],
+    steps: [
+      { afterMs, workload: 0, fault: null, action: first },
+      ...next.map((action) => ({ afterMs: 15_000, workload: 0, fault: null, action })),
+      ...scenario.steps,
+    ],
   }));
 }
 
-const SETS = ['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet'] as const;
+const ROLL_OUT = { does: 'roll out', readiness: 'soon' } as const;
+const twoRollouts = fc.constant([ROLL_OUT, ROLL_OUT]);
+const twoLostNodes = among('is deleted', 'falls silent').map((fate) =>
+  (['node-2', 'node-3'] as const).map((node): Action => ({ does: 'strike a node', node, fate })),
+);
+const twoDaemonSets = fc.tuple(forgetful('DaemonSet'), forgetful('DaemonSet')).map((sets) => sets.flat());
 const lateJobs = job.map((spec): Workload[] => [
   { kind: 'Job', spec: { ...spec, activeDeadlineSeconds: 15 }, readiness: 'never' },
 ]);
+/** After 80 s it has one finished Job, which it deletes when the next one has finished. */
+const busyCronJobs = WORKLOADS.CronJob.map(({ kind, spec }): Workload[] => {
+  const more = { schedule: '* * * * *', successfulJobsHistoryLimit: 1, jobTemplate: { spec: {} } };
+  return [{ kind, spec: { ...spec, ...more }, readiness: 'soon' }];
+});
+const parallelSets = forgetful('StatefulSet', { replicas: 3, podManagementPolicy: 'Parallel' });
+const KINDS_OF_PARTS = ['Pod', 'Pod', 'ConfigMap', 'ReplicaSet', 'Node'];
+
 const protectedObjects = [
-  besideProtected(['Pod'], fc.tuple(WORKLOADS.DaemonSet, WORKLOADS.DaemonSet), [strikeNode]),
-  besideProtected(['Pod', 'Node', 'ControllerRevision'], forgetful('DaemonSet'), [...rollouts, ...mishaps]),
-  besideProtected(['Pod', 'ControllerRevision'], forgetful('StatefulSet'), [...rollouts, scale, scale, ...mishaps]),
-  besideProtected(['Pod', 'ReplicaSet'], forgetful('Deployment'), [...rollouts, scale, ...mishaps]),
-  besideProtected(['Pod', 'Job'], lateJobs, [scale, pause, ...mishaps]),
-  besideProtected(['Job'], forgetful('CronJob'), [correct, strikeNode], 55_500),
-  besideProtected(['Pod', 'ConfigMap', ...SETS], fc.tuple(workload, workload), [
-    { ...deleteNamespace, weight: 30 },
-    ...mishaps,
-  ]),
+  besideProtected(['Pod'], twoDaemonSets, twoLostNodes),
+  besideProtected(['Pod', 'Pod', 'Node'], forgetful('DaemonSet', { updateStrategy: {} }), twoRollouts),
+  besideProtected(['ControllerRevision'], fc.oneof(forgetful('DaemonSet'), parallelSets), twoRollouts),
+  besideProtected(['Pod', 'ReplicaSet', 'Deployment'], forgetful('Deployment'), twoRollouts),
+  besideProtected(['Pod'], parallelSets, fc.tuple(scale.arbitrary)),
+  besideProtected(['Pod', 'Pod', 'Job'], lateJobs, fc.constant([])),
+  besideProtected(['Job'], busyCronJobs, fc.constant([]), 80_000),
+  besideProtected(KINDS_OF_PARTS, fc.tuple(workload, workload), fc.tuple(deleteNamespace.arbitrary)),
 ];
 
 export const scenarios = fc.oneof(
