@@ -4,6 +4,7 @@
  */
 import type { Controller, ControllerContext, ControllerParts } from '../kit/index.js';
 import { isConflict, runController } from '../kit/index.js';
+import { attemptAll } from '../util/attempt-all.js';
 
 /** Limit for the calls of `tryAll` that are under way. */
 const AT_ONCE = 16;
@@ -33,16 +34,10 @@ export class Failures {
   }
 }
 
-/** Calls `act` for all items, several at a time. @throws one of the failures, after all items were tried */
-export async function tryAll<T>(items: Iterable<T>, act: (item: T) => Promise<unknown>): Promise<void> {
-  const failures = new Failures();
+/** Calls `act` for all items, several at a time. @throws the first failure, after all items were tried */
+export function tryAll<T>(items: Iterable<T>, act: (item: T) => Promise<unknown>): Promise<void> {
   const all = [...items];
-  const left = all.values();
-  const worker = async (): Promise<void> => {
-    for (const item of left) await failures.keep(act(item));
-  };
-  await Promise.all(all.slice(0, AT_ONCE).map(worker));
-  if (failures.first !== undefined) throw failures.first;
+  return attemptAll(all, act, Math.min(all.length, AT_ONCE));
 }
 
 interface Duties extends Omit<ControllerParts, 'sync'> {

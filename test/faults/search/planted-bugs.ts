@@ -226,8 +226,18 @@ const isolation: PlantedBug[] = [
     'deleteSeen(client, slice)',
     'client.delete(namespace, slice.metadata.name)',
   ),
-  controllerBug('protected-pod-stops-collection', 'pod-gc', 'failures.keep(tryAll(victims,', `(${UNTIL_FAILURE}victims,`),
-  controllerBug('protected-pod-keeps-others-ready', 'node-lifecycle/index', 'tryAll(unready,', `${UNTIL_FAILURE}unready,`),
+  controllerBug(
+    'protected-pod-stops-collection',
+    'pod-gc',
+    'failures.keep(tryAll(victims,',
+    `(${UNTIL_FAILURE}victims,`,
+  ),
+  controllerBug(
+    'protected-pod-keeps-others-ready',
+    'node-lifecycle/index',
+    'tryAll(unready,',
+    `${UNTIL_FAILURE}unready,`,
+  ),
   controllerBug('protected-revision-keeps-others', 'revisions/history', 'tryAll(idle', `${UNTIL_FAILURE}idle`),
   controllerBug(
     'protected-job-stops-schedule',

@@ -46,7 +46,12 @@ test('a rejected claim of an ephemeral volume does not hold up the other claims 
   const world = new HandWorld();
   const controller = startEphemeralVolumes(rejecting(world, ({ metadata }) => metadata.name === 'p-a'));
   const volumes = ['a', 'b'].map((name) => ({ name, ephemeral: { volumeClaimTemplate: { spec: {} } } }));
-  await world.apply(PODS, { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p', namespace: 'n' }, spec: { volumes } });
+  await world.apply(PODS, {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'p', namespace: 'n' },
+    spec: { volumes },
+  });
   expect(world.writes).toContain('create persistentvolumeclaims n/p-b');
   await controller.stop();
 });
@@ -54,7 +59,10 @@ test('a rejected claim of an ephemeral volume does not hold up the other claims 
 test('a quota on a resource that cannot be listed does not hold up the other quotas', async () => {
   const world = new HandWorld();
   const resources = ['pods', 'secrets'].map((name) => ({ name, kind: name, namespaced: true, verbs: ['list'] }));
-  const raw = async (_: string, path: string) => ({ status: 200, body: path === '/apis' ? { groups: [] } : { resources } });
+  const raw = async (_: string, path: string) => ({
+    status: 200,
+    body: path === '/apis' ? { groups: [] } : { resources },
+  });
   const { client, informers } = world.context;
   let endList = (): void => {};
   const listed = new Promise<void>((resolve) => (endList = resolve));

@@ -55,7 +55,11 @@ test('the namespace controller leaves the objects of a new namespace that has th
   const client = overtaken(CONFIG_MAPS, 'list', async () => {
     await namespaces.update('', { ...deleted, spec: { finalizers: [] } }, 'finalize');
     await namespaces.create('', manifest);
-    await world.create(CONFIG_MAPS, { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'new', namespace: 'again' } });
+    await world.create(CONFIG_MAPS, {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'new', namespace: 'again' },
+    });
     isReplaced = true;
   });
   const controller = startNamespaces({ ...world.context, client });
