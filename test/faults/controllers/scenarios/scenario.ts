@@ -220,7 +220,7 @@ const replacedVictims = scenariosOf(
 function besideProtected(
   kinds: string[],
   workloads: fc.Arbitrary<Workload[]>,
-  needed: fc.Arbitrary<Action[]>,
+  needed: fc.Arbitrary<readonly Action[]>,
   afterMs = 10_000,
 ) {
   const actions = fc.oneof(...rollouts, scale, scale, ...mishaps);
