@@ -54,9 +54,7 @@ test('keel kube allows a node what a real kube-apiserver allows it', options, as
 });
 
 test('keel kube allows drawn users and roles nothing that a real kube-apiserver forbids', options, async () => {
-  expect(await differential(`--access=${TESTS_ALL ? 20_000 : 4000}`)).toMatch(
-    / \d{4,} of them accepted by the judge/,
-  );
+  expect(await differential(`--access=${TESTS_ALL ? 20_000 : 4000}`)).toMatch(/ \d{4,} of them accepted by the judge/);
 });
 
 test('keel kube finds the same users in certificate chains as a real kube-apiserver', options, async () => {
