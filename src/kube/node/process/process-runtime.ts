@@ -51,6 +51,8 @@ import { PodVolumes } from './volumes/pod-volumes.js';
 export interface ProcessRuntimeOptions extends ContainerOptions {
   /** Absolute path; holds a folder for each pod. */
   readonly dir: string;
+  /** Absolute path; holds a folder for each volume that was provisioned here. */
+  readonly claimedDir?: string;
   readonly images: Images;
   /** Null if pods share the machine's. */
   readonly network: PodNetwork | null;
@@ -297,7 +299,7 @@ export class ProcessRuntime implements Runtime {
     const uid = pod.metadata.uid ?? '';
     let known = this.#pods.get(uid);
     if (known === undefined) {
-      const { context, namespaces } = this.#options;
+      const { context, namespaces, claimedDir } = this.#options;
       const mountMemory = async (folder: string, options: readonly string[]): Promise<void> => {
         const at = shellWord(folder);
         await this.#pods.get(uid)?.holder?.run(`mountpoint -q ${at} || mount -t tmpfs -o ${options} keel ${at}`);
@@ -305,6 +307,7 @@ export class ProcessRuntime implements Runtime {
       const volumes = new PodVolumes({
         dir: this.#folders.pod(uid),
         context,
+        claimedDir,
         hasViews: namespaces !== null,
         ...(namespaces?.shared && { mountMemory }),
       });

@@ -60,8 +60,10 @@ export function startProcessNode(context: ControllerContext, options: ProcessNod
       see: 'docs/kubernetes/process-node.md',
     });
   }
+  const claimedDir = join(resolve(options.dataDir), 'volumes');
   const runtime = new ProcessRuntime({
     context,
+    claimedDir,
     dir: join(resolve(options.dataDir), 'nodes', facts.name, 'pods'),
     network: (namespaces?.shared && options.network) || null,
     images: new Images(options.images),
@@ -73,8 +75,8 @@ export function startProcessNode(context: ControllerContext, options: ProcessNod
   });
   const kubelet = new Kubelet({ ...options, context, facts, runtime });
   kubelet.start();
-  const endOffer = offerFolders(context, join(resolve(options.dataDir), 'volumes'));
-  const ties = tieVolumes(context, facts.machine);
+  const endOffer = offerFolders(context, claimedDir);
+  const ties = tieVolumes(context, facts.machine, claimedDir);
   return {
     kubelet,
     async stop() {

@@ -1,6 +1,6 @@
 // @module-tag extended
 /** Two machines, each with a data directory of its own, and simulated nodes beside them. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
@@ -116,6 +116,32 @@ test('a volume stays with its data directory when the machine gets another name'
   expect(await fate(await pod({ nodeName: 'renamed' }, 'new'))).toBe('ran on renamed');
   await stop('renamed');
   await world.client.resource(NODES).delete('', 'renamed');
+});
+
+test('a data directory that is copied or moved uses its own volumes, unless pods have written to both places', async () => {
+  const dirOf = (name: string) => join(world.plane.dir, name);
+  const { volumeName } = (await world.get(CLAIMS, namespace, 'new'))!.spec;
+  const volumeIn = (name: string) => join(dirOf(name), 'volumes', volumeName);
+  const writeFrom = async (name: string, file: string): Promise<string> => {
+    await start('first', name);
+    const volumeMounts = [{ name: 'v', mountPath: '/v' }];
+    const containers = [{ name: 'c', image: 'busybox', command: ['touch', `/v/${file}`], volumeMounts }];
+    const result = await fate(await pod({ nodeName: 'first', containers }, 'new'));
+    await stop('first');
+    return result;
+  };
+  await stop('first');
+  cpSync(dirOf('first'), dirOf('copy'), { recursive: true });
+  await writeFrom('copy', 'a');
+  expect([readdirSync(volumeIn('first')), readdirSync(volumeIn('copy'))]).toEqual([[], ['a']]);
+  renameSync(dirOf('first'), dirOf('moved'));
+  await writeFrom('moved', 'b');
+  expect([existsSync(dirOf('first')), readdirSync(volumeIn('moved'))]).toEqual([false, ['b']]);
+  cpSync(volumeIn('copy'), volumeIn('first'), { recursive: true });
+  expect(await writeFrom('moved', 'c')).toBe('FailedMount');
+  rmSync(dirOf('first'), { recursive: true });
+  renameSync(dirOf('moved'), dirOf('first'));
+  await start('first');
 });
 
 test('with several machines, an untied volume waits for the machine that has its files', async () => {

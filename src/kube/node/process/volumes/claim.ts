@@ -3,6 +3,7 @@ import type { PersistentVolume, Pod } from '../../../api/api-types.js';
 import { persistentVolumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, sleep } from '../../../kit/index.js';
+import { directoryOf } from './claimed-folders.js';
 import { openHostPath } from './host-path.js';
 import { checkMachine } from './machine-volumes.js';
 import type { Ownership } from './ownership.js';
@@ -17,17 +18,19 @@ export interface ClaimRequest {
   readonly claim: string;
   readonly owner: Ownership;
   readonly signal: AbortSignal;
+  readonly claimedDir: string | undefined;
 }
 
 /** @throws Error `error processing PVC ns/data: PVC is not bound` */
 export async function openClaim(request: ClaimRequest, context: ControllerContext): Promise<string> {
   const volume = await boundVolume(request, context);
-  await checkMachine(context, volume, request.pod);
+  const directory = await directoryOf(volume, request.claimedDir);
+  await checkMachine(context, volume, request.pod, directory);
   const { spec } = volume;
   const { group } = request.owner;
   if (spec.volumeMode === 'Block') throw new Error('block volumes cannot be given to processes of this machine');
   // A new folder is writable for any user that the container may run as.
-  if (spec.hostPath) return openHostPath(spec.hostPath.path, spec.hostPath.type, 0o777);
+  if (spec.hostPath) return openHostPath(directory, spec.hostPath.type, 0o777);
   if (!spec.local) throw unknownKind(persistentVolumeSources(spec)[0]?.[0]);
   const path: string = spec.local.path;
   if ((await stat(path).catch(() => null)) === null) throw new Error(`path ${JSON.stringify(path)} does not exist`);

@@ -2,12 +2,35 @@
  * Offers folders of this machine for claims: a StorageClass whose volumes lie below one folder. The provisioner creates
  * the PersistentVolumes and pods create the folders. The folder of a released volume is removed with that volume.
  */
-import { rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { PersistentVolume } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { orNull, PERSISTENT_VOLUMES } from '../../../kit/index.js';
+import { isOwnVolume } from '../../../kit/own-volumes.js';
 import { isReleased } from '../../../kit/volume-match.js';
 import { offerStorageClass } from '../../runtime/storage-class.js';
+
+export async function hasFiles(path: string): Promise<boolean> {
+  return (await readdir(path).catch(() => [])).length > 0;
+}
+
+/**
+ * Returns the directory of a volume with a `hostPath`. That path cannot change, so it names the old place of a data
+ * directory that was moved or copied. The volume's directory in `folder` then counts instead.
+ * @param folder `volumes` in this node's data directory
+ * @throws Error if pods may have written to both places
+ */
+export async function directoryOf(volume: PersistentVolume, folder: string | undefined): Promise<string> {
+  const named = volume.spec.hostPath?.path ?? '';
+  if (folder === undefined || !isOwnVolume(volume)) return named;
+  const own = join(folder, volume.metadata.name ?? '');
+  if (own === named || !existsSync(own)) return named;
+  const isInOriginal = existsSync(join(named, '..', '..', 'nodes'));
+  if (isInOriginal || !(await hasFiles(named))) return own;
+  throw new Error(`volume ${volume.metadata.name} is both in ${own} and in ${named}: move the outdated one away`);
+}
 
 /** @param folder absolute path, for these volumes only @returns a function that ends it */
 export function offerFolders(context: ControllerContext, folder: string): () => void {
@@ -24,7 +47,8 @@ export function offerFolders(context: ControllerContext, folder: string): () => 
       if (!isReleased(volume)) return;
       const { metadata, spec } = volume;
       const path = join(folder, metadata.name ?? '');
-      if (spec.persistentVolumeReclaimPolicy !== 'Delete' || spec.hostPath?.path !== path) return;
+      const isHere = spec.hostPath?.path === path || isOwnVolume(volume);
+      if (spec.persistentVolumeReclaimPolicy !== 'Delete' || !isHere) return;
       erase(metadata.name ?? '', path).catch((err: Error) =>
         log.warn('removing the folder of a deleted volume failed', { path, error: err.message }),
       );

@@ -4,7 +4,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PersistentVolume, Pod } from '../../../api/api-types.js';
 import { isUntied, MACHINE_LABEL, onMachine, RUNTIME_LABEL } from '../../../api/own-nodes.js';
@@ -12,6 +11,7 @@ import type { Controller, ControllerContext } from '../../../kit/index.js';
 import { isConflict, keyOf, NODES, on, orNull, PERSISTENT_VOLUMES, runController } from '../../../kit/index.js';
 import { hasItsVolumes, isOwnVolume } from '../../../kit/own-volumes.js';
 import { isReachable } from '../../../kit/volume-match.js';
+import { directoryOf, hasFiles } from './claimed-folders.js';
 
 /** Returns the id that is kept in the data directory, and makes one at the first start. */
 export function machineId(dataDir: string): string {
@@ -27,7 +27,7 @@ export function machineId(dataDir: string): string {
 const needsTie = (volume: PersistentVolume): boolean => isOwnVolume(volume) && isUntied(volume.spec.nodeAffinity);
 
 /** Ties volumes to this machine before a second one joins, so that the scheduler knows where their pods belong. */
-export function tieVolumes(context: ControllerContext, machine: string): Controller {
+export function tieVolumes(context: ControllerContext, machine: string, folder: string): Controller {
   const volumes = context.informers.of(PERSISTENT_VOLUMES);
   return runController(context, {
     name: 'machine-volumes',
@@ -40,16 +40,16 @@ export function tieVolumes(context: ControllerContext, machine: string): Control
     ],
     async sync(name) {
       const volume = volumes.get('', name);
-      if (volume !== undefined && needsTie(volume)) await orNull(tie(context, volume, machine));
+      if (volume === undefined || !needsTie(volume)) return;
+      await orNull(tie(context, volume, machine, await directoryOf(volume, folder)));
     },
   });
 }
 
 /** Ties the volume to this machine if its files are here, or if there is no other machine. @returns it as it is then */
-async function tie({ client }: ControllerContext, volume: PersistentVolume, machine: string) {
+async function tie({ client }: ControllerContext, volume: PersistentVolume, machine: string, path: string) {
   // An empty directory proves nothing, since a pod on the wrong machine may have left it.
-  const files = await readdir(volume.spec.hostPath?.path ?? '').catch(() => []);
-  if (files.length === 0) {
+  if (!(await hasFiles(path))) {
     const labelSelector = `${RUNTIME_LABEL}=process,${MACHINE_LABEL}!=${machine}`;
     if ((await client.resource(NODES).list('', { labelSelector })).items.length > 0) return volume;
   }
@@ -58,7 +58,12 @@ async function tie({ client }: ControllerContext, volume: PersistentVolume, mach
 }
 
 /** Checks a volume before it is opened, since pods can bypass the scheduler. @throws Error if it may be elsewhere */
-export async function checkMachine(context: ControllerContext, seen: PersistentVolume, pod: Pod): Promise<void> {
+export async function checkMachine(
+  context: ControllerContext,
+  seen: PersistentVolume,
+  pod: Pod,
+  path: string,
+): Promise<void> {
   const { client } = context;
   const { nodeName } = pod.spec;
   if (!nodeName || !isOwnVolume(seen)) return;
@@ -66,16 +71,21 @@ export async function checkMachine(context: ControllerContext, seen: PersistentV
   const machine = node.metadata.labels?.[MACHINE_LABEL];
   let volume = seen;
   if (needsTie(seen) && machine !== undefined) {
-    volume = await tie(context, seen, machine).catch((err) => {
+    volume = await tie(context, seen, machine, path).catch((err) => {
       if (!isConflict(err)) throw err;
       return client.resource(PERSISTENT_VOLUMES).get('', keyOf(seen));
     });
   }
-  if (!isReachable(volume, node)) throw new Error(`the directory of volume ${keyOf(volume)} is on another machine`);
+  if (!isReachable(volume, node)) {
+    throw new Error(
+      `volume ${keyOf(volume)} is tied to another machine: its node affinity must match the file machine-id in the ` +
+        `data directory of node ${nodeName}`,
+    );
+  }
   // A pod that an earlier release has started here goes on with the directory that it has.
   if (!needsTie(volume) || hasItsVolumes(pod)) return;
   throw new Error(
     `volume ${keyOf(volume)} has no files here, and another machine may have them: start that machine, ` +
-      `or put a file into ${volume.spec.hostPath?.path} on the machine that is to keep the volume`,
+      `or put a file into ${path} on the machine that is to keep the volume`,
   );
 }

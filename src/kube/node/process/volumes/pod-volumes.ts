@@ -20,6 +20,8 @@ export interface PodVolumesOptions {
   readonly hasViews: boolean;
   /** Mounts memory at a folder, as the pod's containers see it. Absent: such volumes are plain folders. */
   readonly mountMemory?: MountMemory | undefined;
+  /** The node's folder for the volumes of claims. */
+  readonly claimedDir?: string | undefined;
 }
 
 /** @param options of tmpfs(5); a folder that has its mount keeps it */
@@ -30,14 +32,16 @@ export class PodVolumes {
   readonly #context: ControllerContext;
   readonly #hasViews: boolean;
   readonly #mountMemory: MountMemory | undefined;
+  readonly #claimedDir: string | undefined;
   readonly #texts = new Map<string, TextVolume>();
   readonly #closing = new AbortController();
 
-  constructor({ dir, context, hasViews, mountMemory }: PodVolumesOptions) {
+  constructor({ dir, context, hasViews, mountMemory, claimedDir }: PodVolumesOptions) {
     this.#dir = join(dir, 'volumes');
     this.#context = context;
     this.#hasViews = hasViews;
     this.#mountMemory = mountMemory;
+    this.#claimedDir = claimedDir;
   }
 
   /**
@@ -100,7 +104,7 @@ export class PodVolumes {
     if (volume.hostPath) return openHostPath(volume.hostPath.path, volume.hostPath.type);
     const claim = claimNameOf(pod, volume);
     if (claim === undefined) throw unknownKind(volumeSources(volume)[0]);
-    return openClaim({ pod, claim, owner, signal: this.#closing.signal }, this.#context);
+    return openClaim({ pod, claim, owner, signal: this.#closing.signal, claimedDir: this.#claimedDir }, this.#context);
   }
 
   async #openEmpty(pod: Pod, { name, emptyDir }: Volume, path: string, { group }: Ownership): Promise<void> {
