@@ -210,11 +210,26 @@ export function isUnlisted({ list, members, ownId }: Facts): boolean {
 }
 
 /** Whether a stopping member must keep voting, because the remaining members would lose their quorum without it. */
-export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
+export function isNeeded({ members, ownId }: Pick<Facts, 'members' | 'ownId'>): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   if (!voters.some(stays)) return false;
   if (!isQuorumConnected(members)) return false;
+  const others = voters.filter(({ id, isConnected }) => id !== ownId && isConnected);
+  if (isOneOfLastTwo(voters, ownId) && others.length >= majority(voters.length)) return false;
   return !hasQuorumThatStays(members);
+}
+
+/** Whether a serving voter's list shrinks the cluster to that voter and this member. Nobody is removed until both serve. */
+function isOneOfLastTwo(voters: readonly MemberFacts[], ownId: bigint): boolean {
+  const own = voters.find(({ id }) => id === ownId);
+  const lists = voters.filter(serves).map(listedNames);
+  return (
+    own !== undefined && voters.length > 2 && lists.some((names) => names.length === 2 && names.includes(own.name))
+  );
+}
+
+function listedNames({ report }: MemberFacts): string[] {
+  return namesIn(report?.list?.key ?? '');
 }
 
 /**
@@ -226,17 +241,17 @@ export function isNeeded({ members }: Pick<Facts, 'members'>): boolean {
 export function isPodNeeded({ members, ownId }: Facts, restarted: readonly MemberFacts[], waitedMs: number): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const own = voters.find(({ id }) => id === ownId);
-  if (own === undefined) return isNeeded({ members });
+  if (own === undefined) return isNeeded({ members, ownId });
   const isAwaited = voters.filter(serves).some((voter) => {
-    const names = namesIn(voter.report?.list?.key ?? '');
-    // Nobody is removed until most listed voters serve, so the removals may be waiting for this pod's return. With a list of two they
-    // always are. A longer list is trusted only once a newer one would have arrived.
-    const holdsUpRemovals = names.length < voters.length && (names.length === 2 || waitedMs >= LIST_DELAY_MS);
+    const names = listedNames(voter);
+    // Nobody is removed until most listed voters serve, so the removals may be waiting for this pod's return. A list of more than two
+    // is trusted only once a newer one would have arrived.
+    const holdsUpRemovals = names.length < voters.length && waitedMs >= LIST_DELAY_MS;
     return names.includes(own.name) && (holdsUpRemovals || restarted.includes(voter));
   });
-  if (isAwaited) return false;
+  if (isAwaited || isOneOfLastTwo(voters, ownId)) return false;
   // Two voters have no quorum while one of them restarts, however long it waits.
-  if (voters.every(({ name }) => name >= own.name)) return voters.length > 2 && isNeeded({ members });
+  if (voters.every(({ name }) => name >= own.name)) return voters.length > 2 && isNeeded({ members, ownId });
   return !hasQuorumThatStays(members);
 }
 

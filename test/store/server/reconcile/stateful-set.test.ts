@@ -66,6 +66,21 @@ test.each([3, 4, 5])('%i pods shrink to two, although the first is deleted befor
   harness.reach(first(2));
 });
 
+test.each([3, 4, 5])('without the flag, one of %i stopping members exits if a list of two names it again', (size) => {
+  set.update({ size, hasTls: false, image: 0 });
+  for (const node of harness.nodes) node.configure({ statefulSet: false });
+  for (const name of NAMES.slice(0, size)) {
+    deletePods([name]);
+    replacePod(name, first(size), 10_000);
+    harness.wait(3000);
+  }
+  deletePods(NAMES.slice(1));
+  harness.wait(3000);
+  giveFile(harness.cluster.node('m1'), first(2));
+  replacePod('m2', first(2), 10_000);
+  harness.reach(first(2));
+});
+
 test('five pods shrink to three and keep their quorum, although one that stays is down while another is replaced', () => {
   set.update({ size: 5, hasTls: false, image: 0 });
   const [down, serving] = harness.nodes as [SimNode, SimNode];
