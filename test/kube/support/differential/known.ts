@@ -21,6 +21,10 @@ export const KNOWN: readonly Known[] = [
       'Keel checks the author of a policy at every change of its spec. A role for the parameters named `*` is not enough.',
   },
   {
+    line: /^Access .*=> stricter: \w+ \/nodes\/proxy .*\[403 .* is not allowed to modify node /,
+    reason: 'Keel lets no node write to another node through its proxy, even if a role allows that.',
+  },
+  {
     line: /^Access .*=> fails: \w+ \S+rolebindings\/ where the judge says forbidden \[422 .* roleRef: .*immutable/,
     reason:
       'Both servers refuse a change of roleRef. kube-apiserver first asks whether the user may bind the new role.',
