@@ -1,21 +1,22 @@
 /** The server's own loops, while admission rejects every write of some objects. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { forbidden } from '../../../src/kube/api/api-error.js';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { forbidden, serviceUnavailable } from '../../../src/kube/api/api-error.js';
 import { ApiServices } from '../../../src/kube/apiserver/crd/index.js';
+import type { ObjectStore } from '../../../src/kube/apiserver/registry/index.js';
 import { storeSpecOf } from '../../../src/kube/apiserver/rest/object-view.js';
 import { bootstrap } from '../../../src/kube/app/bootstrap.js';
 import type { BareApi } from '../support/bare-api.js';
 import { CONTEXT, startBareApi } from '../support/bare-api.js';
 
 let api: BareApi;
-let isRejected = (_name: string): boolean => false;
+let isRejected = (_name: string): boolean | Promise<boolean> => false;
 
 beforeAll(async () => {
   api = await startBareApi({
     admit: async () => {},
     async validate({ kind, object, oldObject }) {
       const { name = '' } = (object ?? oldObject)!.metadata;
-      if (isRejected(name)) throw forbidden(kind, name, 'it is protected');
+      if (await isRejected(name)) throw forbidden(kind, name, 'it is protected');
     },
   });
 });
@@ -54,4 +55,33 @@ test('any number of protected objects keeps no other object of a collection from
   isRejected = (name) => kept.includes(name);
   await expect(api.of('Secret').deleteCollection(CONTEXT, {}, { namespace: 'd' })).rejects.toMatchObject({ code: 403 });
   expect(await names('Secret', 'd')).toEqual(kept);
+});
+
+/** Deletes a collection of one Secret. `change` gets its store between the deletion's admission and its write. */
+async function deleteWhile(namespace: string, change: (store: ObjectStore) => Promise<unknown>) {
+  const secrets = api.of('Secret');
+  await api.create({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a', namespace } });
+  isRejected = async () => {
+    isRejected = () => false;
+    await change(api.registry.store(storeSpecOf(secrets.kind)));
+    return false;
+  };
+  return secrets.deleteCollection(CONTEXT, {}, { namespace });
+}
+
+const replace = (store: ObjectStore, namespace: string) =>
+  store.update(namespace, 'a', (old) => ({ object: { ...old!, metadata: { ...old!.metadata, uid: 'other' } } }));
+
+test('the deletion of a collection spares an object that has taken the name of a listed one', async () => {
+  await deleteWhile('replaced', (store) => replace(store, 'replaced'));
+  expect(await names('Secret', 'replaced')).toEqual(['a']);
+});
+
+test('the deletion of a collection fails if the store cannot tell whether an object was replaced', async () => {
+  const deletion = deleteWhile('unknown', async (store) => {
+    await replace(store, 'unknown');
+    const read = vi.spyOn(Object.getPrototypeOf(store), 'get').mockRejectedValue(serviceUnavailable());
+    onTestFinished(() => read.mockRestore());
+  });
+  await expect(deletion).rejects.toMatchObject({ code: 503 });
 });

@@ -243,8 +243,8 @@ export class GenericResource implements Resource {
       const preconditions = { ...given({ uid }), ...options.preconditions };
       await this.delete(context, namespace, name, { ...options, preconditions }, cause);
     } catch (err) {
-      if (!(err instanceof ApiError && ['NotFound', 'Conflict'].includes(err.reason))) throw err;
-      const now = err.reason === 'Conflict' ? await this.#store.get(namespace, name).catch(() => null) : null;
+      if (!(err instanceof ApiError && err.reason === 'Conflict')) return void unlessNotFound(err);
+      const now = await this.#store.get(namespace, name).catch(unlessNotFound);
       // An object that has taken the name since the list is not a part of the collection.
       if (now !== null && now.metadata.uid === uid) throw err;
     }
@@ -406,4 +406,9 @@ export class GenericResource implements Resource {
     const { filter } = options;
     return filter === undefined ? options : { ...options, filter: (object) => filter(this.#view.encoded(object)) };
   }
+}
+
+function unlessNotFound(err: unknown): null {
+  if (err instanceof ApiError && err.reason === 'NotFound') return null;
+  throw err;
 }
