@@ -22,6 +22,7 @@ import { isHealthPath } from './pages/health.js';
 import type { PageSet } from './pages/index.js';
 import type { ServerMetrics } from './pages/metrics.js';
 import type { ServerParts } from './parts.js';
+import { skipShortBody } from './request-body.js';
 import { parseRequestInfo } from './request-info.js';
 import { ResourceHandler } from './resource-handler.js';
 import { respondError } from './respond.js';
@@ -137,6 +138,7 @@ export class ApiServer {
       if (exchange.info.isResource) await this.#watched(exchange);
       else if (!(await this.#pages.handle(exchange))) throw unknownResource();
     } catch (err) {
+      await skipShortBody(request);
       const known = respondError(exchange, err);
       if (!(err instanceof ApiError)) this.#metrics.exceptions.inc();
       // Health is polled throughout a start, while roles are not loaded yet.

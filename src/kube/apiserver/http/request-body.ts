@@ -1,5 +1,6 @@
 /** Reads the body of a request up to a maximum size. */
 import type { IncomingMessage } from 'node:http';
+import { finished } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { ApiError, badRequest, tooLarge } from '../../api/api-error.js';
 
@@ -11,6 +12,9 @@ const DROPPED_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Time for a whole body: that of a whole request in kube-apiserver. */
 const BODY_MS = 60_000;
+
+const SHORT_BYTES_MAX = 64 * 1024;
+const SHORT_BODY_MS = 1000;
 
 /** @throws ApiError 400, 408, 413, 415 */
 export async function readBody(request: IncomingMessage, bytesMax = BODY_BYTES_MAX): Promise<Buffer> {
@@ -49,4 +53,14 @@ export async function readBody(request: IncomingMessage, bytesMax = BODY_BYTES_M
   }).finally(() => clearTimeout(timer));
   if (size > bytesMax) throw tooLarge(bytesMax);
   return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks, size);
+}
+
+/**
+ * Waits briefly for a short body that nobody has read. Over HTTP/2, a response that ends first resets the stream, and curl
+ * then reports a broken transfer instead of the response.
+ */
+export async function skipShortBody(request: IncomingMessage): Promise<void> {
+  const isShort = Number(request.headers['content-length']) <= SHORT_BYTES_MAX;
+  if (request.complete || request.httpVersion !== '2.0' || !isShort) return;
+  await finished(request.resume(), { signal: AbortSignal.timeout(SHORT_BODY_MS) }).catch(() => {});
 }

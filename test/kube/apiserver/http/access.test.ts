@@ -1,6 +1,8 @@
 // @module-tag extended
 /** The ways into the Kubernetes API: every path of every kind, with the right that guards it. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { builtinKindList } from '../../../../src/kube/apiserver/kinds/index.js';
 import type { Kind } from '../../../../src/kube/apiserver/kinds/kind.js';
 import { ApiClient } from '../../support/api-client.js';
@@ -98,4 +100,23 @@ test('every non-resource path has an authorization rule', async () => {
     const who = nobody ? 'anybody' : user ? 'any user' : 'who may';
     expect(who, path).toBe(isGroup(path) ? 'any user' : PAGES[path]);
   }
+});
+
+test('over HTTP/2, a rejection waits for a short body that is late, since curl would otherwise lose it', async () => {
+  const session = connect(plane.kube.url, { ca: api.ca.toString() });
+  onTestFinished(() => session.destroy());
+  const post = () => session.request({ ':method': 'POST', ':path': '/api/v1/namespaces', 'content-length': 2 });
+  const [late, never] = [post(), post()];
+  const responses = [late, never].map((stream) => once(stream.resume(), 'response'));
+  const first = Promise.race([
+    ...responses,
+    post()
+      .end('{}')
+      .resume()
+      .toArray()
+      .then(() => 'the complete request'),
+  ]);
+  expect(await first).toBe('the complete request');
+  late.end('{}');
+  expect((await Promise.all(responses)).map(([headers]) => headers[':status'])).toEqual([403, 403]);
 });
