@@ -78,19 +78,31 @@ function ensureOthers(options: BootstrapOptions, ifPresent: IfPresent): Promise<
 /**
  * Creates the built-in objects again after somebody has deleted them. It never changes an object that exists, so
  * several servers on one store do not overwrite each other.
+ * @param unfinished work that has failed at the start. Each pass tries it, until it has succeeded.
  * @returns a function that ends the loop. It does not wait for a running pass, which may be waiting for the store.
  */
-export function startRestoring(options: BootstrapOptions, clock: KubeClock, log: Logger): () => void {
+export function startRestoring(
+  options: BootstrapOptions,
+  clock: KubeClock,
+  log: Logger,
+  unfinished?: () => Promise<unknown>,
+): () => void {
   const stopping = new AbortController();
   const { signal } = stopping;
   const warn = (err: unknown): void => {
     if (!signal.aborted) log.warn('built-in objects could not be restored; will try again', { error: messageOf(err) });
   };
   const run = async (): Promise<void> => {
+    let left = unfinished;
     await sleep(clock, RESTORE_MS, signal);
     while (!signal.aborted) {
       // A quota or webhook that rejects one object must not hold up the others.
-      const results = await Promise.allSettled([...ensureNamespaces(options), ...ensureOthers(options, 'keep')]);
+      const results = await Promise.allSettled([
+        left?.(),
+        ...ensureNamespaces(options),
+        ...ensureOthers(options, 'keep'),
+      ]);
+      if (results[0].status === 'fulfilled') left = undefined;
       const failed = results.find((result) => result.status === 'rejected');
       if (failed !== undefined) warn(failed.reason);
       await sleep(clock, RESTORE_MS, signal);

@@ -114,7 +114,6 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
       checks.push({ name: 'kubernetes-bin', readyOnly: true, check });
     }
     const api = await openApi(options, store, site, access, checks, onClose);
-    onClose(startRestoring(api.builtIns, REAL_CLOCK, options.log));
     // A webhook or quota may refuse these objects, which must not keep the server from starting.
     await ensurePodNeeds(access, selected, site.pki.ca.cert).catch((err: Error) =>
       options.log.warn('the default objects of namespaces could not be created', { error: err.message }),
@@ -400,14 +399,20 @@ export async function openApi(
   };
   await bootstrap(builtIns, warnOfObject);
   onClose(startAllocationRepairs(access.repairs, log));
+  const repairRoles = () => bootstrapRbac(kinds, resources);
+  let unfinished: typeof repairRoles | undefined;
   if (rbac !== null) {
-    await bootstrapRbac(kinds, resources).catch(warnOfObject);
+    await repairRoles().catch((err) => {
+      warnOfObject(err);
+      unfinished = repairRoles;
+    });
     await rbac.start().whenSynced(SYNC_MS);
   }
   await definitions.start(SYNC_MS);
   await services.start(SYNC_MS);
   server.probe();
-  return { server, port, advertised, builtIns };
+  onClose(startRestoring(builtIns, REAL_CLOCK, log, unfinished));
+  return { server, port, advertised };
 }
 
 /** Waits for the store, whose members may still be starting. @throws Error with the reason if none answers */

@@ -25,7 +25,7 @@ const RESTORED = [
 const readAll = () => Promise.all(RESTORED.map(([kind, namespace, name]) => api.of(kind).get(namespace, name)));
 
 /** Starts a server's loop. @returns a function that lets ten seconds pass, and waits for the end of the loop's pass */
-async function serve(address: string): Promise<() => Promise<void>> {
+async function serve(address: string, unfinished?: () => Promise<unknown>): Promise<() => Promise<void>> {
   const clock = new HandClock();
   const options: BootstrapOptions = {
     ...api,
@@ -35,7 +35,7 @@ async function serve(address: string): Promise<() => Promise<void>> {
     ...{ publishesEndpoints: true, clientCa: 'a', frontProxyCa: 'b' },
   };
   await bootstrap(options, (err) => expect.unreachable(String(err)));
-  onTestFinished(startRestoring(options, clock, nullLogger));
+  onTestFinished(startRestoring(options, clock, nullLogger, unfinished));
   return async () => {
     await clock.pass(10_000);
     await until(() => clock.timers === 1, 'the end of the pass');
@@ -78,4 +78,13 @@ test('the priority classes of the system cannot be deleted, neither by name nor 
   await expect(classes.deleteCollection(CONTEXT, {}, { namespace: '' })).rejects.toMatchObject({ code: 403 });
   const { items } = await classes.list({ namespace: '' });
   expect(items.map(({ metadata }) => metadata.name)).toEqual(['system-cluster-critical', 'system-node-critical']);
+});
+
+test('work that the start could not finish, such as the repair of the roles, is repeated until it succeeds', async () => {
+  let attempts = 0;
+  const pass = await serve('192.0.2.1', async () => {
+    if (++attempts < 3) throw new Error('the webhook is away');
+  });
+  for (let i = 0; i < 4; i++) await pass();
+  expect(attempts).toBe(3);
 });
