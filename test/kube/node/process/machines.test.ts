@@ -40,7 +40,7 @@ function claim(name: string, more: object = {}): Promise<KubeObject> {
 }
 
 /** Makes a volume and its claim as 0.12.0 did while the cluster had one machine. @returns its directory */
-async function untiedVolume(name: string): Promise<string> {
+async function untiedVolume(name: string, more: object = {}): Promise<string> {
   const path = join(world.plane.dir, name);
   const annotations = {
     'pv.kubernetes.io/provisioned-by': 'keel.dev/host-path',
@@ -50,6 +50,7 @@ async function untiedVolume(name: string): Promise<string> {
   const spec = {
     ...{ accessModes: ['ReadWriteMany'], capacity: { storage: '1Gi' }, claimRef: { namespace, name } },
     ...{ hostPath: { path, type: 'DirectoryOrCreate' }, nodeAffinity: { required: { nodeSelectorTerms } } },
+    ...more,
   };
   await world.create(VOLUMES, { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name, annotations }, spec });
   await claim(name, { storageClassName: '', volumeName: name });
@@ -156,6 +157,16 @@ test('with several machines, an untied volume waits for the machine that has its
   rmSync(path, { recursive: true });
   await start('first');
   expect(await fate(await pod({ nodeName: 'first' }, 'unknown'))).toBe('FailedMount');
+});
+
+test('a volume with the mount option ro is not given to a pod that could write to it', async () => {
+  const local = { path: join(world.plane.dir, 'sealed') };
+  mkdirSync(local.path);
+  await untiedVolume('sealed', { hostPath: undefined, local, mountOptions: ['ro'] });
+  await bound('sealed');
+  expect(await fate(await pod({ nodeName: 'second' }, 'sealed'))).toBe('FailedMount');
+  const { items } = await world.client.resource(EVENTS).list(namespace);
+  expect(items.map(({ message }) => message).join()).toContain('set readOnly');
 });
 
 test('beside a node that runs programs, a pod is simulated only if it asks for that', async () => {

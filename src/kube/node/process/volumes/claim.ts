@@ -16,6 +16,7 @@ const POLL_MS = 100;
 export interface ClaimRequest {
   readonly pod: Pod;
   readonly claim: string;
+  readonly isReadOnly: boolean;
   readonly owner: Ownership;
   readonly signal: AbortSignal;
   readonly claimedDir: string | undefined;
@@ -32,6 +33,11 @@ export async function openClaim(request: ClaimRequest, context: ControllerContex
   // A new folder is writable for any user that the container may run as.
   if (spec.hostPath) return openHostPath(directory, spec.hostPath.type, 0o777);
   if (!spec.local) throw unknownKind(persistentVolumeSources(spec)[0]?.[0]);
+  if (spec.mountOptions?.includes('ro') && !request.isReadOnly) {
+    throw new Error(
+      `volume ${volume.metadata.name} has the mount option ro: set readOnly in the pod's persistentVolumeClaim`,
+    );
+  }
   const path: string = spec.local.path;
   if ((await stat(path).catch(() => null)) === null) throw new Error(`path ${JSON.stringify(path)} does not exist`);
   if (group !== undefined) await giveToGroup(path, group);

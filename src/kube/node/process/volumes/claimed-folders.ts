@@ -12,8 +12,14 @@ import { isOwnVolume } from '../../../kit/own-volumes.js';
 import { isReleased } from '../../../kit/volume-match.js';
 import { offerStorageClass } from '../../runtime/storage-class.js';
 
+/** @throws if the directory exists and cannot be read, since it may then hold data */
 export async function hasFiles(path: string): Promise<boolean> {
-  return (await readdir(path).catch(() => [])).length > 0;
+  try {
+    return (await readdir(path)).length > 0;
+  } catch (err) {
+    if ((err as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw err;
+  }
 }
 
 /**

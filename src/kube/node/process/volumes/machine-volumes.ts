@@ -3,8 +3,9 @@
  * pod a new, empty one. The provisioner ties a volume to a machine if it knows one. The nodes tie the other volumes.
  */
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeDurably } from '../../../../base/util/files/durable-file.js';
 import type { PersistentVolume, Pod } from '../../../api/api-types.js';
 import { isUntied, MACHINE_LABEL, onMachine, RUNTIME_LABEL } from '../../../api/own-nodes.js';
 import type { Controller, ControllerContext } from '../../../kit/index.js';
@@ -20,7 +21,7 @@ export function machineId(dataDir: string): string {
   if (kept !== '') return kept;
   const id = randomUUID();
   mkdirSync(dataDir, { recursive: true });
-  writeFileSync(file, `${id}\n`, { flush: true });
+  writeDurably(file, `${id}\n`, { mode: 0o644 });
   return id;
 }
 

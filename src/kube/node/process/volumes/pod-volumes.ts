@@ -104,7 +104,9 @@ export class PodVolumes {
     if (volume.hostPath) return openHostPath(volume.hostPath.path, volume.hostPath.type);
     const claim = claimNameOf(pod, volume);
     if (claim === undefined) throw unknownKind(volumeSources(volume)[0]);
-    return openClaim({ pod, claim, owner, signal: this.#closing.signal, claimedDir: this.#claimedDir }, this.#context);
+    const isReadOnly = volume.persistentVolumeClaim?.readOnly === true;
+    const request = { pod, claim, isReadOnly, owner, signal: this.#closing.signal, claimedDir: this.#claimedDir };
+    return openClaim(request, this.#context);
   }
 
   async #openEmpty(pod: Pod, { name, emptyDir }: Volume, path: string, { group }: Ownership): Promise<void> {
