@@ -8,9 +8,6 @@ const EXCEPTIONS = [
   'seen-objects.ts',
   // It applies fixed objects, and decides nothing from a cache.
   'joining/kubeadm-objects.ts',
-  // These two name the uid themselves.
-  'persistent-volume/claims.ts',
-  'persistent-volume/volumes.ts',
 ].map((file) => `src/kube/controllers/${file}`);
 
 test('controllers delete and patch through seen-objects.ts, which names the uid', () => {

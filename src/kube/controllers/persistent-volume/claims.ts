@@ -28,6 +28,7 @@ import {
   SELECTED_NODE,
   sizeOf,
 } from '../../kit/volume-match.js';
+import { patchSeen } from '../seen-objects.js';
 import { updateStatus } from '../write-status.js';
 import type { Links } from './links.js';
 import { BIND_COMPLETED } from './links.js';
@@ -154,15 +155,14 @@ export class ClaimBinder {
     const { client, informers } = this.#context;
     const { provisioner } = storageClass;
     if (provisioner === NO_PROVISIONER) return this.#pend(claim);
-    const { namespace = '', name = '', uid = '' } = claim.metadata;
+    const { namespace = '', name = '' } = claim.metadata;
     if (claim.metadata.annotations?.[PROVISIONER] !== provisioner) {
       // The update triggers another sync.
       const annotations = {
         [PROVISIONER]: provisioner,
         'volume.beta.kubernetes.io/storage-provisioner': provisioner,
       };
-      const body = { metadata: { uid, annotations } };
-      await client.resource(PERSISTENT_VOLUME_CLAIMS).patch(namespace, name, 'merge', body);
+      await patchSeen(client.resource(PERSISTENT_VOLUME_CLAIMS), claim, 'merge', { metadata: { annotations } });
       return;
     }
     const place = placeFor(claim, provisioner, informers.of(NODES).list());
@@ -240,9 +240,8 @@ export class ClaimBinder {
     if (!isOwnVolume(volume) || compareQuantities(requestOf(claim), capacityOf(volume)) <= 0) return volume;
     const storageClass = this.#context.informers.of(STORAGE_CLASSES).get('', classOf(claim));
     if (storageClass?.allowVolumeExpansion !== true) return volume;
-    const { name = '', uid = '' } = volume.metadata;
-    const body = { metadata: { uid }, spec: { capacity: { storage: sizeOf(claim) } } };
-    return this.#context.client.resource(PERSISTENT_VOLUMES).patch('', name, 'merge', body);
+    const spec = { capacity: { storage: sizeOf(claim) } };
+    return (await patchSeen(this.#context.client.resource(PERSISTENT_VOLUMES), volume, 'merge', { spec })) ?? volume;
   }
 
   async #lose(claim: PersistentVolumeClaim, message: string, reason = 'ClaimLost'): Promise<void> {

@@ -3,6 +3,7 @@ import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import { keyOf, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
 import { isOwnVolume, PROVISIONED_BY } from '../../kit/own-volumes.js';
 import { BOUND_BY, isReleased } from '../../kit/volume-match.js';
+import { deleteSeen } from '../seen-objects.js';
 import { updateStatus } from '../write-status.js';
 import type { Links } from './links.js';
 
@@ -56,7 +57,7 @@ export class VolumeReclaimer {
   }
 
   async #release(volume: PersistentVolume): Promise<void> {
-    const { name = '', uid = '', annotations = {}, deletionTimestamp } = volume.metadata;
+    const { annotations = {}, deletionTimestamp } = volume.metadata;
     const { persistentVolumeReclaimPolicy: policy, csi } = volume.spec;
     // The next sync goes on, with the volume as it was written.
     if (!isReleased(volume)) return this.#setPhase(volume, 'Released');
@@ -69,8 +70,7 @@ export class VolumeReclaimer {
     if (policy !== 'Delete') return;
     if (isOwnVolume(volume)) {
       // The policy may have been changed to Retain just now.
-      const preconditions = { uid, resourceVersion: volume.metadata.resourceVersion ?? '' };
-      await orNull(this.#context.client.resource(PERSISTENT_VOLUMES).delete('', name, { preconditions }));
+      await deleteSeen(this.#context.client.resource(PERSISTENT_VOLUMES), volume, { ifUnchanged: true });
     } else if (annotations[PROVISIONED_BY] === undefined && !csi) {
       // Other provisioners and CSI drivers delete their volumes themselves, but nobody deletes this one.
       await this.#fail(volume, 'VolumeFailedDelete', 'no deleter: the volume was not made by a provisioner');
