@@ -11,14 +11,12 @@ import type { ApiResponse } from '../../../../src/kube/apiserver/http/exchange.j
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
 import type { AdmissionRequest } from '../../../../src/kube/apiserver/rest/admission.js';
 import { usualRanges } from '../../../../src/kube/app/address-ranges.js';
-import { startRestoring } from '../../../../src/kube/app/bootstrap.js';
 import type { KubeOptions } from '../../../../src/kube/app/options.js';
 import { validity } from '../../../../src/kube/app/pki.js';
 import type { Site } from '../../../../src/kube/app/start-kube.js';
 import { openAccess, openApi } from '../../../../src/kube/app/start-kube.js';
 import { TimedClient } from '../../../../src/kube/app/timed-client.js';
 import type { Answer } from '../../../../src/kube/kit/http-response.js';
-import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';
 import type { EventLoop } from './event-loop.js';
 
 export interface Request {
@@ -121,8 +119,7 @@ async function openServer(
     await admit(request);
     return validate(request);
   };
-  const { server, builtIns } = await openApi(options, { client, registry }, SITE, access, [], onClose);
-  onClose(startRestoring(builtIns, REAL_CLOCK, log));
+  const { server } = await openApi(options, { client, registry }, SITE, access, [], onClose);
   return {
     api: server,
     async stop() {
