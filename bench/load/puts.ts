@@ -1,15 +1,15 @@
 /** Sends puts with the generator of `keel bench`. */
 import { KeelClient } from '../../src/client/index.js';
-import type { PutsLoad } from '../../src/tools/bench/options.js';
-import type { Burst } from '../../src/tools/bench/puts/generator.js';
-import { PutGenerator } from '../../src/tools/bench/puts/generator.js';
+import type { RequestLoad } from '../../src/tools/bench/options.js';
+import type { Burst } from '../../src/tools/bench/requests/generator.js';
+import { RequestGenerator } from '../../src/tools/bench/requests/generator.js';
 import { Timeline } from '../../src/tools/bench/timeline.js';
 import type { Site } from '../../src/tools/bench/work.js';
 import { acknowledgedIn } from '../../src/tools/bench/work.js';
 import type { DriveResult } from '../../test/support/load/drive.js';
 
 /** The keys are the prefix and a number of at least four digits. They are written in turn, all with the same value. */
-export interface Puts extends Pick<PutsLoad, 'keys' | 'valueBytes' | 'clients' | 'connections'> {
+export interface Puts extends Pick<RequestLoad, 'keys' | 'valueBytes' | 'clients' | 'connections'> {
   readonly prefix: string;
 }
 
@@ -21,8 +21,8 @@ export async function sendPuts(
   ofSite: Partial<Site> = {},
 ): Promise<DriveResult> {
   const site = { ...siteAt(`http://127.0.0.1:${port}`, puts.prefix), ...ofSite };
-  const load: PutsLoad = { work: 'puts', ...puts, ...burst, p99LimitMs: null, faults: [], compacts: false };
-  const generator = new PutGenerator(load, site);
+  const load: RequestLoad = { work: 'puts', ...puts, ...burst, p99LimitMs: null, faults: [], compacts: false };
+  const generator = new RequestGenerator(load, site);
   try {
     await generator.pool.opened();
     const [reason] = generator.pool.unreached.values();

@@ -3,7 +3,7 @@ import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import type { BenchOptions, KubernetesLoad, PutsLoad, SizeRange, Target } from '../../tools/bench/options.js';
+import type { BenchOptions, KubernetesLoad, RequestLoad, SizeRange, Target } from '../../tools/bench/options.js';
 import { addressOf, VALUE_BYTES_MAX } from '../../tools/bench/options.js';
 import { readBaseline } from '../../tools/bench/results/baseline.js';
 import type { Result } from '../../tools/bench/results/result.js';
@@ -46,7 +46,7 @@ const TARGET_FLAGS = [
   textFlag('key', 'FILE', 'the key of that certificate'),
   boolFlag('compact', 'compact that cluster too. This discards the history of ALL its keys'),
 ];
-const PUTS_FLAGS = [
+const REQUEST_FLAGS = [
   textFlag('value-size', 'SIZE', 'of each value: 256, 4KiB, 1MiB. Default 256'),
   textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after a warm-up'),
   textFlag('keys', 'N', 'keys that are overwritten in turn. Default 10000'),
@@ -62,7 +62,7 @@ const KUBERNETES_FLAGS = [
   textFlag('writes', 'N', 'measured writes, after the node leases and the pods have been created. Default 40000'),
   textFlag('warm', 'N', 'writes at full speed before the measured ones, so that Node has compiled its code. Default 0'),
 ];
-export const BENCH_FLAGS = [...COMMON_FLAGS, ...TARGET_FLAGS, ...PUTS_FLAGS, ...KUBERNETES_FLAGS];
+export const BENCH_FLAGS = [...COMMON_FLAGS, ...TARGET_FLAGS, ...REQUEST_FLAGS, ...KUBERNETES_FLAGS];
 
 export const USAGE = `Usage:
 
@@ -78,7 +78,7 @@ ${flagsHelp(TARGET_FLAGS)}
 
 --work puts sends plain puts. A fault's KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
 
-${flagsHelp(PUTS_FLAGS)}
+${flagsHelp(REQUEST_FLAGS)}
 
 --work kubernetes sends guarded writes of node leases, pods and events to all members, beside watches, a list and a
 compaction. It fails unless every watcher gets every event once and in order, with the right previous value.
@@ -148,14 +148,14 @@ export function parseOptions(args: readonly string[]): CommandOptions {
   return { ...options, report, baseline, isJson: wantsJson(flags) };
 }
 
-function loadOf(work: string, given: Given, faults: readonly string[]): PutsLoad | KubernetesLoad {
-  if (work === 'puts') return putsLoad(given, faults);
+function loadOf(work: string, given: Given, faults: readonly string[]): RequestLoad | KubernetesLoad {
+  if (work === 'puts') return requestLoad(given, faults);
   if (work === 'kubernetes') return kubernetesLoad(given, KUBERNETES_CLIENTS);
   if (work === 'ordinary') return kubernetesLoad({ ...ORDINARY, ...given }, ORDINARY_CLIENTS);
   throw new Error(`--work ${work}: write puts, kubernetes or ordinary`);
 }
 
-function putsLoad(given: Given, faults: readonly string[]): PutsLoad {
+function requestLoad(given: Given, faults: readonly string[]): RequestLoad {
   refuse(given, namesOf(KUBERNETES_FLAGS), 'without --work kubernetes');
   if (given.sweep) refuse(given, ['rate', 'fault'], 'with --sweep');
   else refuse(given, ['p99'], 'without --sweep');
@@ -195,7 +195,7 @@ function connectionsOf({ connections, endpoints = '' }: Given): number | null {
 }
 
 function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
-  refuse(given, namesOf(PUTS_FLAGS), `with --work ${given.work}`);
+  refuse(given, namesOf(REQUEST_FLAGS), `with --work ${given.work}`);
   const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
   const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
   const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Faults } from '../../cluster/index.js';
 import type { Member, Members } from './members.js';
-import type { Fault, PutsLoad } from './options.js';
+import type { Fault, RequestLoad } from './options.js';
 import type { FaultMark } from './results/result.js';
 import type { Site } from './work.js';
 
@@ -12,7 +12,7 @@ const POLL_MS = 5;
  * that the puts in flight get their answers and the keys can be checked. A fault that does not take place fails the run.
  */
 export async function injectFaults(
-  load: PutsLoad,
+  load: RequestLoad,
   site: Site,
   loadEnded: AbortSignal,
   onFault: () => void,

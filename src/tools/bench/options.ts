@@ -3,7 +3,7 @@ import { parseEndpoint } from '../../client/transport/endpoint.js';
 
 export const VALUE_BYTES_MAX = 10 << 20;
 
-export interface PutsLoad {
+export interface RequestLoad {
   readonly work: 'puts';
   readonly valueBytes: number;
   readonly clients: number;
@@ -53,7 +53,7 @@ export interface KubernetesLoad {
 }
 
 export interface BenchOptions {
-  readonly load: PutsLoad | KubernetesLoad;
+  readonly load: RequestLoad | KubernetesLoad;
   readonly etcd: string | undefined;
   readonly dir: string;
   /** The size of each cluster that is started. */

@@ -2,7 +2,7 @@ import { availableParallelism, cpus } from 'node:os';
 import { kubernetesWork } from './kubernetes/work.js';
 import { measure, warmUp } from './measure.js';
 import type { BenchOptions } from './options.js';
-import { putsWork } from './puts/work.js';
+import { requestWork } from './requests/work.js';
 import type { Measured } from './results/measured.js';
 import { resultOfRun, resultOfSweep } from './results/measured.js';
 import type { Result } from './results/result.js';
@@ -20,11 +20,11 @@ export async function runBench(
 ): Promise<Measured & { work: Work }> {
   const { load } = options;
   if (load.work === 'puts' && load.p99LimitMs !== null) {
-    const work = putsWork(load);
+    const work = requestWork(load);
     const stores = await warmStores(work, options, keel, session);
     return { work, ...(await resultOfSweep(stores, await sweep(load, stores))) };
   }
-  const work: Work = load.work === 'puts' ? putsWork(load) : kubernetesWork(load);
+  const work: Work = load.work === 'puts' ? requestWork(load) : kubernetesWork(load);
   const stores = await warmStores(work, options, keel, session);
   return { work, ...(await resultOfRun(work.rows, stores, await measure(work, stores))) };
 }

@@ -1,8 +1,8 @@
 /** `--sweep`: finds the highest rate that each store sustains within a limit on the 99th percentile. */
 import { generatorLimit, restOf, withGeneratorTime } from './measure.js';
 import { inSlices } from './method/slices.js';
-import type { PutsLoad } from './options.js';
-import type { PutsRun } from './puts/work.js';
+import type { RequestLoad } from './options.js';
+import type { RequestRun } from './requests/work.js';
 import type { StepResult } from './results/result.js';
 import type { Store } from './store.js';
 import { millis, whole } from './text.js';
@@ -51,14 +51,14 @@ function nextRate(steps: readonly Step[], limitMs: number): number | null {
 }
 
 /** @returns the steps of each store, in the order of their rates */
-export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): Promise<Step[][]> {
+export async function sweep(load: RequestLoad, stores: readonly Store<RequestRun>[]): Promise<Step[][]> {
   const { durationMs } = load;
   const turns = stores.length === 1 ? 1 : Math.max(TURNS.min, Math.round(durationMs / TURNS.ms));
   const slowest = Math.min(...stores.map(({ run }) => Math.min(run.warmRate, (1000 * run.putsLeft) / durationMs)));
   const first = standardRate(slowest / 12);
   const searches = stores.map((store) => ({ store, steps: [] as Step[], wanted: first as number | null }));
   for (;;) {
-    const fits = ({ run }: Store<PutsRun>, rate: number) =>
+    const fits = ({ run }: Store<RequestRun>, rate: number) =>
       !run.isCutShort && (rate * durationMs) / 1000 <= run.putsLeft;
     const open = searches.filter(({ store, wanted }) => wanted !== null && fits(store, wanted));
     if (open.length === 0) break;
@@ -105,18 +105,18 @@ export async function sweep(load: PutsLoad, stores: readonly Store<PutsRun>[]): 
 }
 
 async function takeTurns(
-  stores: readonly Store<PutsRun>[],
+  stores: readonly Store<RequestRun>[],
   rate: number,
   durationMs: number,
   turns: number,
 ): Promise<Slice[][]> {
-  const load = ({ run }: Store<PutsRun>) => withGeneratorTime(() => run.send({ rate, durationMs }));
+  const load = ({ run }: Store<RequestRun>) => withGeneratorTime(() => run.send({ rate, durationMs }));
   const finish = (store: Store, turn: Slice[]) => restOf(store).then(() => turn);
   // These rates fill the machine, so the stores take turns as they do at full speed.
   return (await inSlices(stores, { isPaced: false, slices: turns }, { load, finish })).map((all) => all.flat());
 }
 
-function outcomeOf(slices: readonly Slice[], { durationMs, p99LimitMs }: PutsLoad): Step['outcome'] {
+function outcomeOf(slices: readonly Slice[], { durationMs, p99LimitMs }: RequestLoad): Step['outcome'] {
   if (total(slices, 'failed') > 0) return 'puts failed';
   const latency = latencyOf(slices);
   // Even a store that keeps up answers the last put of each turn one round trip after the turn's end.

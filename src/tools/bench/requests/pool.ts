@@ -4,7 +4,7 @@ import { KV } from '../../../base/wire/index.js';
 import { GrpcCode } from '../../../client/index.js';
 import { connect } from '../connect.js';
 import type { Call, CallError, LoadConnection } from '../connection.js';
-import type { PutsLoad } from '../options.js';
+import type { RequestLoad } from '../options.js';
 import type { Site } from '../work.js';
 import { SILENCE_MS } from '../work.js';
 
@@ -42,7 +42,7 @@ export class ConnectionPool {
   #share = 0;
   #busyClients = 0;
 
-  constructor({ clients, connections }: PutsLoad, site: Site) {
+  constructor({ clients, connections }: RequestLoad, site: Site) {
     const { members, target, token } = site;
     this.#site = site;
     this.#clients = clients;

@@ -1,5 +1,5 @@
 import { compactStore } from '../compact.js';
-import type { PutsLoad } from '../options.js';
+import type { RequestLoad } from '../options.js';
 import type { Site } from '../work.js';
 import { ROW_BYTES } from '../work.js';
 
@@ -7,20 +7,20 @@ import { ROW_BYTES } from '../work.js';
 const HISTORY_MAX = 1_000_000;
 const RETRY_MS = 1000;
 
-export const putsWithin = ({ valueBytes }: PutsLoad, bytes: number): number =>
+export const putsWithin = ({ valueBytes }: RequestLoad, bytes: number): number =>
   Math.floor(bytes / (valueBytes + ROW_BYTES));
 
 /** The number of puts that fit into the site's limit of bytes, over the whole command. Only a compaction raises it. */
 export class Allowance {
   /** The compaction that is under way. It never rejects. */
   compaction: Promise<void> | null = null;
-  readonly #load: PutsLoad;
+  readonly #load: RequestLoad;
   readonly #site: Site;
   readonly #capacity: number;
   #freed = 0;
   #retryAt = 0;
 
-  constructor(load: PutsLoad, site: Site) {
+  constructor(load: RequestLoad, site: Site) {
     this.#load = load;
     this.#site = site;
     this.#capacity = putsWithin(load, site.bytesMax);

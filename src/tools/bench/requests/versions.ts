@@ -1,6 +1,6 @@
 import { GrpcCode } from '../../../client/index.js';
 import type { CallError } from '../connection.js';
-import type { PutsLoad } from '../options.js';
+import type { RequestLoad } from '../options.js';
 import type { Site } from '../work.js';
 
 const KEY_DIGITS_MIN = 4;
@@ -31,7 +31,7 @@ export class KeyVersions {
   readonly #acknowledged: Float64Array;
   readonly #uncertain: Float64Array;
 
-  constructor({ keys, valueBytes }: PutsLoad, site: Site) {
+  constructor({ keys, valueBytes }: RequestLoad, site: Site) {
     this.#site = site;
     this.#digits = Math.max(KEY_DIGITS_MIN, String(keys - 1).length);
     this.#pageKeys = Math.min(PAGE.keys, Math.ceil(PAGE.bytes / valueBytes));

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcMessage } from '../../../base/h2/client-frames.js';
 import { encodePutRequest, makePutRequest } from '../../../base/wire/index.js';
 import type { Call, CallError } from '../connection.js';
-import type { PutsLoad } from '../options.js';
+import type { RequestLoad } from '../options.js';
 import type { Site, Slice } from '../work.js';
 import { LAST_ANSWERS_MS, SILENCE_MS } from '../work.js';
 import { Allowance } from './allowance.js';
@@ -38,7 +38,7 @@ interface Running {
 }
 
 /** Sends puts, and never retries one. The connections stay open between bursts. */
-export class PutGenerator {
+export class RequestGenerator {
   readonly pool: ConnectionPool;
   readonly versions: KeyVersions;
   readonly allowance: Allowance;
@@ -46,7 +46,7 @@ export class PutGenerator {
   sent = 0;
   /** Why a burst has ended before its time. */
   cutShortBy: 'bytes' | 'silence' | null = null;
-  readonly #load: PutsLoad;
+  readonly #load: RequestLoad;
   readonly #site: Site;
   readonly #message: Buffer;
   readonly #suffixAt: number;
@@ -54,7 +54,7 @@ export class PutGenerator {
   #inFlight = 0;
   #leaderAskedAt = 0;
 
-  constructor(load: PutsLoad, site: Site) {
+  constructor(load: RequestLoad, site: Site) {
     this.#load = load;
     this.#site = site;
     this.versions = new KeyVersions(load, site);
@@ -114,7 +114,7 @@ export class PutGenerator {
     return this.sent < this.allowance.puts && this.#running.sent < this.#running.putsMax;
   }
 
-  #obstacle(now: number): PutGenerator['cutShortBy'] {
+  #obstacle(now: number): RequestGenerator['cutShortBy'] {
     const isSilent = now - this.#running.tally.waitingSince > SILENCE_MS && this.#load.faults.length === 0;
     if (isSilent || this.cutShortBy === 'silence') return 'silence';
     return this.#hasRoom() || this.allowance.compaction !== null ? null : 'bytes';

@@ -1,6 +1,6 @@
 import { KeelError } from '../../../client/index.js';
 import { injectFaults } from '../faults.js';
-import type { PutsLoad } from '../options.js';
+import type { RequestLoad } from '../options.js';
 import type { FaultMark } from '../results/result.js';
 import { LATENCY_ROWS, rateRow } from '../rows.js';
 import { whole } from '../text.js';
@@ -8,7 +8,7 @@ import type { Findings, Run, Site, Slice, Work } from '../work.js';
 import { rateOf, SILENCE_MS } from '../work.js';
 import { putsWithin } from './allowance.js';
 import type { Burst } from './generator.js';
-import { PutGenerator } from './generator.js';
+import { RequestGenerator } from './generator.js';
 import { Failures } from './tally.js';
 
 const WARM_UP_MS = 2000;
@@ -19,7 +19,7 @@ const SLICE_MS = 800;
 const SLICES = { min: 4, max: 100 };
 
 /** `--work puts`: plain puts for a given time. */
-export function putsWork(load: PutsLoad): Work<PutsRun> {
+export function requestWork(load: RequestLoad): Work<RequestRun> {
   const isPaced = Number.isFinite(load.rate);
   return {
     title: `Puts of ${whole(load.valueBytes)} bytes, ${paceOf(load)} for ${load.durationMs / 1000} s.`,
@@ -32,36 +32,36 @@ export function putsWork(load: PutsLoad): Work<PutsRun> {
     slices: isPaced || load.faults.length > 0 ? 1 : slicesOf(load),
     rows: [rateRow('puts/s'), ...LATENCY_ROWS],
     adviceFor: (bytesMax) => (putsWithin(load, bytesMax) < 4 * load.clients ? 'use fewer --clients' : undefined),
-    open: async (site) => new PutsRun(load, site),
+    open: async (site) => new RequestRun(load, site),
   };
 }
 
-function paceOf({ p99LimitMs, rate, clients }: PutsLoad): string {
+function paceOf({ p99LimitMs, rate, clients }: RequestLoad): string {
   if (p99LimitMs !== null) return `at rising rates up to a p99 of ${p99LimitMs} ms, each`;
   return Number.isFinite(rate) ? `${whole(rate)} a second,` : `${whole(clients)} at a time,`;
 }
 
-const slicesOf = ({ durationMs }: PutsLoad): number =>
+const slicesOf = ({ durationMs }: RequestLoad): number =>
   Math.min(SLICES.max, Math.max(SLICES.min, Math.round(durationMs / SLICE_MS)));
 
 const causesOf = ({ byCause }: Failures): string =>
   [...byCause].map(([cause, count]) => `${cause} (${whole(count)})`).join('; ');
 
 /** The warm-up may use a quarter of the site's bytes, and the slices share the rest. */
-export class PutsRun implements Run {
+export class RequestRun implements Run {
   /** Puts a second during the warm-up. */
   warmRate = 0;
-  readonly #load: PutsLoad;
+  readonly #load: RequestLoad;
   readonly #site: Site;
-  readonly #generator: PutGenerator;
+  readonly #generator: RequestGenerator;
   #faults: FaultMark[] = [];
   #failedBeforeFaults: number | undefined;
   #slicesDone = 0;
 
-  constructor(load: PutsLoad, site: Site) {
+  constructor(load: RequestLoad, site: Site) {
     this.#load = load;
     this.#site = site;
-    this.#generator = new PutGenerator(load, site);
+    this.#generator = new RequestGenerator(load, site);
   }
 
   get putsLeft(): number {
