@@ -90,7 +90,7 @@ async function prepare(system: System, options: BenchOptions): Promise<void> {
   const filled = await sendPuts(system.leaderPort, puts, {
     rate: Infinity,
     durationMs: WARM_MS_MAX,
-    putsMax: WARM_PUTS,
+    requestsMax: WARM_PUTS,
   });
   const last = await system.call('KV/Range', 'Range', { key: key(KEYS - 1) });
   if (Number(last.count) !== 1) throw new Error(`${system.label} lacks the key ${key(KEYS - 1)} after the warm-up`);

@@ -20,7 +20,7 @@ const COMMANDS = [
   ['try', '[flags]', 'try Keel as a temporary learner of a running etcd'],
   ['cluster', 'COMMAND', 'run the local cluster of cluster.config.json'],
   ['kube', '[flags]', 'serve a Kubernetes API on its own member or any etcd v3'],
-  ['bench', '[flags]', 'measure the throughput and latency of writes'],
+  ['bench', '[flags]', 'measure the throughput and latency of reads and writes'],
   ['ui', '[URL...]', 'serve the web UI for a running etcd'],
   ['envtest', 'DIR', "write envtest's binaries, to test operators on Keel"],
   ['sim', '[flags]', 'simulate clusters under faults, from one seed'],

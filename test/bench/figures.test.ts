@@ -8,7 +8,7 @@ import { parseOptions } from '../../src/cli/keel/bench-flags.js';
 import { LoadConnection } from '../../src/tools/bench/connection.js';
 import { runBench } from '../../src/tools/bench/run.js';
 import type { Session } from '../../src/tools/bench/store.js';
-import type { Fate } from './stand-in.js';
+import type { Fate, Pair } from './stand-in.js';
 import { StandIn } from './stand-in.js';
 
 /** While a put is in flight, only the stand-in moves the clock. Otherwise a sleep does. */
@@ -179,12 +179,12 @@ describe('the figures of keel bench', () => {
   });
 
   test('of a sweep name no rate if every put is slower than the limit', async () => {
-    const { figures, notes } = await bench(
+    const { figures, errors } = await bench(
       storeWith(() => 20),
       '--sweep --p99=10',
     );
     expect(figures.rateWithinLimit).toBeNull();
-    expect(notes).toContain('no step was within the limit');
+    expect(errors).toContain('no step was within the limit');
   });
 
   test("of a sweep end at a quarter of the quota, and leave the user's history alone", async () => {
@@ -196,5 +196,121 @@ describe('the figures of keel bench', () => {
     expect(store.puts * 4000).toBeLessThan(1_000_000);
     expect(store.compactions).toBe(0);
     expect(notes).toContain('the sweep ended early, at the limit of bytes');
+  });
+});
+
+function readsTake(ms: number, store: StandIn): StandIn {
+  store.answerRead = (right) => {
+    clock.now += ms;
+    return [right];
+  };
+  return store;
+}
+
+describe('the reads of keel bench', () => {
+  test('are measured alone, after each key has been written once', async () => {
+    const store = readsTake(
+      10,
+      storeWith(() => 30),
+    );
+    const { figures, errors } = await bench(store, '--work=reads --keys=7 --duration=1s');
+    expect(figures).toMatchObject({ perSecond: 100, p99Ms: about(10), acknowledged: 100, failed: 0, missing: 0 });
+    expect([[...store.versions.values()], errors]).toEqual([Array(7).fill(1), '']);
+    expect(progress).toMatch(/: 1 s, \d+ reads\/s/);
+  });
+
+  test('have their share of a mix, and figures apart from those of the puts', async () => {
+    const store = readsTake(
+      2,
+      storeWith(() => 20),
+    );
+    const { figures, errors } = await bench(store, '--work=mixed --read-percent=75 --keys=3 --rate=40 --duration=2s');
+    expect(figures).toMatchObject({ perSecond: 40, readsPerSecond: 30, putsPerSecond: 10 });
+    expect(figures).toMatchObject({ readsP50Ms: about(2), readsP99Ms: about(2), putsP99Ms: about(20) });
+    expect(errors).toBe('');
+  });
+
+  test('count with their wait if they were never sent, and add nothing to the rate', async () => {
+    const store = readsTake(
+      100,
+      storeWith(() => 100),
+    );
+    const { figures } = await bench(store, '--work=mixed --read-percent=50 --keys=1 --rate=100 --duration=2s');
+    expect(figures.readsPerSecond! + figures.putsPerSecond!).toBeCloseTo(10);
+    expect(Math.min(figures.readsP50Ms!, figures.putsP50Ms!)).toBeGreaterThan(1000);
+  });
+
+  test.each<[string, (right: Pair) => Pair[]]>([
+    ['no key', () => []],
+    ['another key', (right) => [{ ...right, key: Buffer.from('other') }]],
+    ['more than one key', (right) => [right, right]],
+    ['another value', (right) => [{ ...right, value: Buffer.alloc(right.value.length) }]],
+    ['an old version', (right) => [{ ...right, version: right.version - 1 }]],
+  ])('fail if the answer has %s', async (what, answer) => {
+    const store = storeWith(() => 5);
+    store.answerRead = (right, n) => (n === 50 ? answer(right) : [right]);
+    const { figures, failures, errors } = await bench(store, '--work=mixed --keys=1 --rate=40 --duration=1s');
+    expect(figures).toMatchObject({ acknowledged: 39, failed: 1, readsPerSecond: 35, missing: 0 });
+    expect(failures).toEqual({ [`a read returned ${what}`]: 1 });
+    expect(errors).toContain(what);
+  });
+
+  test('do not begin if a key could not be written', async () => {
+    const store = storeWith(() => 5, { 2: { error: [7, 'denied'], applied: 0 } });
+    await expect(bench(store, '--work=reads --keys=5')).rejects.toThrow(/could not be written: denied/);
+    expect(store.reads).toBe(0);
+  });
+
+  test('write their keys to a running cluster no faster than the rate', async () => {
+    const times: number[] = [];
+    const store = storeWith(() => times.push(clock.now) * 0);
+    await bench(store, '--work=reads --rate=10 --duration=1s');
+    expect(times.at(-1)! - times[0]!).toBeCloseTo(100 * (times.length - 1));
+    expect(times.at(-1)).toBeLessThan(5000);
+  });
+
+  test('take no room, so that a small quota does not end their sweep', async () => {
+    const store = Object.assign(readsTake(20, new StandIn()), { quotaBytes: 20_000 });
+    const { figures } = await bench(store, '--work=reads --keys=2 --sweep');
+    expect(figures.rateWithinLimit).toSatisfy((rate: number) => rate >= 50 / 1.1 && rate <= 50 * 1.05);
+  });
+});
+
+describe('--p99 at a fixed rate', () => {
+  const denied: Fate = { error: [7, 'denied'], applied: 0 };
+
+  test('is met by a store that keeps the rate within the limit', async () => {
+    const { outcome, errors, notes } = await bench(
+      storeWith(() => 20),
+      '--rate=40 --duration=1s --p99=21ms',
+    );
+    expect([outcome, errors]).toEqual(['within the limit', '']);
+    expect(notes).toMatch(/--p99 21ms was met: the p99 is 20\.\d ms/);
+  });
+
+  test.each<[string, () => StandIn, string, string]>([
+    ['the p99 is higher', () => storeWith(() => 20), '--p99=19ms', 'p99 too high'],
+    ['a put fails', () => storeWith(() => 5, { 50: denied }), '--p99=1h', 'puts failed'],
+    ['puts are never sent', () => storeWith(() => 100), '--p99=1h', 'fell behind'],
+    ['all puts are sent, but too slowly', () => storeWith(() => 30), '--p99=1h', 'fell behind'],
+    [
+      'the quota ends the run early',
+      () =>
+        Object.assign(
+          storeWith(() => 5),
+          { quotaBytes: 60_000 },
+        ),
+      '--p99=1h',
+      'ended early',
+    ],
+    [
+      'only the few puts of a mix are slow',
+      () => storeWith(() => 20),
+      '--p99=10ms --work=mixed --read-percent=99 --keys=1 --duration=5s',
+      'p99 too high',
+    ],
+  ])('is missed if %s', async (_, store, flags, expected) => {
+    const { outcome, errors } = await bench(store(), `--rate=40 --duration=1s ${flags}`);
+    expect([outcome, errors]).toEqual([expected, expect.stringMatching(/--p99 \d+ms was missed: /)]);
   });
 });

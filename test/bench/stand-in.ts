@@ -14,14 +14,24 @@ export interface Fate {
   readonly closesConnection?: boolean;
 }
 
-/** A store on Node's own HTTP/2 that keeps only the versions of its keys. A test decides the fate of each put. */
+export interface Pair {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly version: number;
+}
+
+/** A store on Node's own HTTP/2 that keeps the versions of its keys, and one value for all. A test decides the fate of each put. */
 export class StandIn {
   readonly versions = new Map<string, number>();
   readonly putsByEndpoint = new Map<string, number>();
   readonly connections = new Set<unknown>();
   puts = 0;
+  reads = 0;
+  /** Gets the right answer to the read of one key, and the number of the read. */
+  answerRead: (right: Pair, n: number) => Pair[] = (right) => [right];
   compactions = 0;
   quotaBytes = 2 ** 31;
+  #value = Buffer.alloc(0);
   readonly #fateOf: (n: number) => Fate | Promise<Fate>;
 
   /** @param fateOf gets the number of the put, from 0 */
@@ -80,7 +90,13 @@ export class StandIn {
   #answer(method: string, request: Decoded): object {
     if (method === 'Compaction') this.compactions++;
     if (method === 'Status') return { dbSizeQuota: this.quotaBytes };
+    if (method === 'Put') this.#value = Buffer.from(request.value as Buffer);
     if (method !== 'Range') return {};
+    const version = this.versions.get(`${request.key}`);
+    if (version !== undefined && !`${request.range_end ?? ''}`) {
+      const kvs = this.answerRead({ key: request.key as Buffer, value: this.#value, version }, this.reads++);
+      return { kvs, count: kvs.length };
+    }
     const found = [...this.versions].filter(
       ([key, version]) => version > 0 && key >= `${request.key}` && key < `${request.range_end}`,
     );

@@ -32,7 +32,7 @@ const isSignal = ({ kind }: Fault): boolean => kind === 'kill' || kind === 'paus
 
 /** @throws if a fault could not take place as it is written */
 export function checkFaults({ load, target, etcd, members }: BenchOptions): void {
-  if (load.work !== 'puts') return;
+  if (load.work === 'kubernetes') return;
   const endOf = ({ atMs, forMs }: Fault): number => atMs + (forMs ?? Infinity);
   for (const fault of load.faults) {
     const { text, kind, role, atMs } = fault;

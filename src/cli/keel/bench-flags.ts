@@ -3,7 +3,7 @@ import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import type { BenchOptions, KubernetesLoad, RequestLoad, SizeRange, Target } from '../../tools/bench/options.js';
+import type { BenchOptions, KubernetesLoad, Load, RequestLoad, SizeRange, Target } from '../../tools/bench/options.js';
 import { addressOf, VALUE_BYTES_MAX } from '../../tools/bench/options.js';
 import { readBaseline } from '../../tools/bench/results/baseline.js';
 import type { Result } from '../../tools/bench/results/result.js';
@@ -21,15 +21,16 @@ import { checkFaults, millisecondsOf, parseFault } from './bench-faults.js';
 
 const COMMON_FLAGS = [
   {
-    ...textFlag('work', 'WORK', 'puts, kubernetes for the traffic of its API servers, or ordinary. Default puts'),
-    choices: ['puts', 'kubernetes', 'ordinary'],
+    ...textFlag(
+      'work',
+      'WORK',
+      'puts, reads, mixed, kubernetes for the traffic of its API servers, or ordinary. Default puts',
+    ),
+    choices: ['puts', 'reads', 'mixed', 'kubernetes', 'ordinary'],
   },
-  textFlag('rate', 'N', 'measured writes per second, at random moments. Default: as many as the members can handle'),
-  textFlag(
-    'clients',
-    'N',
-    'writes in flight. Default 1000 for puts, 200 for kubernetes; fewer for large or few objects',
-  ),
+  textFlag('rate', 'N', 'measured requests per second, at random moments. Default: as many as the members can handle'),
+  textFlag('p99', 'TIME', 'with --rate, exit with 1 unless all requests succeed at that rate, with at most this p99'),
+  textFlag('clients', 'N', 'requests in flight. Default 1000, or 200 for kubernetes; fewer for large or few objects'),
   textFlag('members', 'N', 'the number of members. Default 3'),
   boolFlag('tls', 'clients and peers of the members use TLS, with certificates on both sides'),
   textFlag('etcd', 'PATH', 'run members of this etcd beside them, and compare the two with confidence intervals'),
@@ -49,10 +50,14 @@ const TARGET_FLAGS = [
 const REQUEST_FLAGS = [
   textFlag('value-size', 'SIZE', 'of each value: 256, 4KiB, 1MiB. Default 256'),
   textFlag('duration', 'TIME', 'of the measurement: 30s, 2m. Default 8s, after a warm-up'),
-  textFlag('keys', 'N', 'keys that are overwritten in turn. Default 10000'),
+  textFlag('read-percent', 'N', 'the share of reads in --work mixed. Default 90'),
+  textFlag(
+    'keys',
+    'N',
+    'overwritten in turn, and read at random. Default 10000; fewer if they are slow to write for reads',
+  ),
   textFlag('connections', 'N', 'shared by the clients. Default: one for 20 clients, equally many for each endpoint'),
-  boolFlag('sweep', 'find the highest rate within --p99. --duration is then that of each step. Default 4.5s'),
-  textFlag('p99', 'TIME', "the sweep's limit on the 99th percentile. Default 100ms"),
+  boolFlag('sweep', 'find the highest rate within --p99 (default 100ms), in steps of --duration (default 4.5s)'),
   repeatedFlag('fault', 'FAULT', 'KIND:WHO@TIME[+LENGTH], such as kill:leader@3s or pause:follower@2s+4s'),
 ];
 const KUBERNETES_FLAGS = [
@@ -66,7 +71,7 @@ export const BENCH_FLAGS = [...COMMON_FLAGS, ...TARGET_FLAGS, ...REQUEST_FLAGS, 
 
 export const USAGE = `Usage:
 
-  keel bench [flags]    measure the throughput and latency of writes
+  keel bench [flags]    measure the throughput and latency of reads and writes
 
 Without --endpoints it starts three members on this machine, and removes them afterwards.
 
@@ -76,7 +81,8 @@ With --endpoints it measures a running Keel or etcd instead, below a prefix that
 
 ${flagsHelp(TARGET_FLAGS)}
 
---work puts sends plain puts. A fault's KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
+--work puts sends plain puts, --work reads sends linearizable reads of single keys and checks each answer, and --work mixed
+sends both. A fault's KIND is kill, pause, cut, slow[=100ms] or slow-disk[=100ms], and WHO is leader or follower.
 
 ${flagsHelp(REQUEST_FLAGS)}
 
@@ -108,6 +114,8 @@ const KEYS_MAX = 10_000_000;
 const MEMBERS_MAX = 9;
 /** Bytes that the default number of clients keeps in flight at most. */
 const IN_FLIGHT_BYTES = 16 << 20;
+/** The default number of keys for reads takes at most these bytes, and these seconds to write to a running cluster at its rate. */
+const READ_KEYS = { bytes: 64 << 20, seconds: 2 };
 /** Smallest pod. A value has to hold the serial number of its write. */
 const POD_BYTES_MIN = 16;
 /** Most nodes, pods or writes. The checks keep a record of every write in memory. */
@@ -144,42 +152,55 @@ export function parseOptions(args: readonly string[]): CommandOptions {
   const members = countOf('members', given.members ?? 3, MEMBERS_MAX);
   const options = { load, etcd, dir, members, hasTls: flags.bool('tls') || work === 'ordinary', target };
   checkFaults(options);
-  const baseline = given.baseline === undefined ? null : readBaseline(given.baseline);
+  const baseline = given.baseline === undefined ? null : readBaseline(given.baseline, load.work);
   return { ...options, report, baseline, isJson: wantsJson(flags) };
 }
 
-function loadOf(work: string, given: Given, faults: readonly string[]): RequestLoad | KubernetesLoad {
-  if (work === 'puts') return requestLoad(given, faults);
+function loadOf(work: string, given: Given, faults: readonly string[]): Load {
+  if (work === 'puts' || work === 'reads' || work === 'mixed') return requestLoad(work, given, faults);
   if (work === 'kubernetes') return kubernetesLoad(given, KUBERNETES_CLIENTS);
   if (work === 'ordinary') return kubernetesLoad({ ...ORDINARY, ...given }, ORDINARY_CLIENTS);
-  throw new Error(`--work ${work}: write puts, kubernetes or ordinary`);
+  throw new Error(`--work ${work}: write puts, reads, mixed, kubernetes or ordinary`);
 }
 
-function requestLoad(given: Given, faults: readonly string[]): RequestLoad {
+function requestLoad(work: RequestLoad['work'], given: Given, faults: readonly string[]): RequestLoad {
   refuse(given, namesOf(KUBERNETES_FLAGS), 'without --work kubernetes');
   if (given.sweep) refuse(given, ['rate', 'fault'], 'with --sweep');
-  else refuse(given, ['p99'], 'without --sweep');
-  const { 'value-size': size = '256', duration = given.sweep ? '4.5s' : '8s', p99 = '100ms' } = given;
+  else if (given.rate === undefined) refuse(given, ['p99'], 'without --rate or --sweep');
+  if (work !== 'mixed') refuse(given, ['read-percent'], 'without --work mixed');
+  if (work === 'reads') refuse(given, ['compact'], 'with --work reads');
+  const { 'value-size': size = '256', duration = given.sweep ? '4.5s' : '8s' } = given;
   const valueBytes = bytesOf(size);
   if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
   const clientsDefault = Math.min(1000, Math.ceil(IN_FLIGHT_BYTES / valueBytes));
   const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
   const durationMs = millisecondsOf(duration);
   if (!(durationMs > 0)) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
-  const p99LimitMs = millisecondsOf(p99, 'ms');
-  if (!(p99LimitMs > 0)) throw new Error(`--p99 ${p99}: write 20ms, 1s or so`);
   return {
-    work: 'puts',
+    work,
+    ...(work === 'mixed' && { readPercent: countOf('read-percent', given['read-percent'] ?? 90, 99) }),
     valueBytes,
     clients,
     durationMs,
     connections: connectionsOf(given),
-    keys: countOf('keys', given.keys ?? 10_000, KEYS_MAX),
+    keys: countOf('keys', given.keys ?? usualKeys(work, given, valueBytes), KEYS_MAX),
     rate: rateOf(given),
-    p99LimitMs: given.sweep ? p99LimitMs : null,
+    p99LimitMs: limitOf(given.sweep ? { p99: '100ms', ...given } : given),
     faults: faults.map(parseFault),
     compacts: mayCompact(given),
   };
+}
+
+function usualKeys(work: RequestLoad['work'], given: Given, valueBytes: number): number {
+  const paced = given.endpoints === undefined ? Infinity : READ_KEYS.seconds * rateOf(given);
+  return Math.min(10_000, ...(work === 'puts' ? [] : [paced, Math.ceil(READ_KEYS.bytes / valueBytes)]));
+}
+
+function limitOf({ p99 }: Given): number | null {
+  if (p99 === undefined) return null;
+  const limitMs = millisecondsOf(p99, 'ms');
+  if (!(limitMs > 0)) throw new Error(`--p99 ${p99}: write 20ms, 1s or so`);
+  return limitMs;
 }
 
 const rateOf = ({ rate }: Given): number => (rate === undefined ? Infinity : countOf('rate', rate, COUNT_MAX));
@@ -196,6 +217,7 @@ function connectionsOf({ connections, endpoints = '' }: Given): number | null {
 
 function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
   refuse(given, namesOf(REQUEST_FLAGS), `with --work ${given.work}`);
+  if (given.rate === undefined) refuse(given, ['p99'], 'without --rate');
   const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
   const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
   const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
@@ -208,7 +230,18 @@ function kubernetesLoad(given: Given, usualClients: number): KubernetesLoad {
   if (clients > Math.min(nodes, pods))
     throw new Error(`--clients ${clients}: no two clients write the same object, so use as many --nodes and --pods`);
   const compacts = mayCompact(given);
-  return { work: 'kubernetes', nodes, pods, podBytes, writes, rate, warmWrites, clients, compacts };
+  return {
+    work: 'kubernetes',
+    nodes,
+    pods,
+    podBytes,
+    writes,
+    rate,
+    p99LimitMs: limitOf(given),
+    warmWrites,
+    clients,
+    compacts,
+  };
 }
 
 function podSizesOf(text: string): SizeRange {

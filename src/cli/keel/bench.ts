@@ -1,4 +1,4 @@
-/** `keel bench`: throughput and latency of writes. */
+/** `keel bench`: throughput and latency of reads and writes. */
 
 import { writeFileSync } from 'node:fs';
 import { caveatsOf } from '../../tools/bench/results/baseline.js';
@@ -56,7 +56,7 @@ function print(
   const settings = settingsOf(options);
   if (baseline !== null) notes.push(...caveatsOf(baseline, settings));
   const result: Result = { format: FORMAT, title: work.title, startedAt, settings, ...measured, notes, errors };
-  const tables = tablesOf(work.rows, result, baseline);
+  const tables = tablesOf(work, result, baseline);
   if (report !== undefined) {
     try {
       writeFileSync(report, reportOf(work, result, baseline, options.etcd));

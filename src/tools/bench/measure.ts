@@ -39,7 +39,7 @@ export async function measure(work: Work, stores: readonly Store[]): Promise<Sli
     const unsent = total(all, 'unsent');
     if (unsent > 0) {
       site.note(
-        `the rate was not reached: ${whole(unsent)} puts were never sent, since all --clients were busy or disconnected. ` +
+        `the rate was not reached: ${whole(unsent)} ${work.noun} were never sent, since all --clients were busy or disconnected. ` +
           'They count with their wait until the end, so the true latencies are higher.',
       );
     }

@@ -1,10 +1,14 @@
 import type { TlsOptions } from '../../client/index.js';
 import { parseEndpoint } from '../../client/transport/endpoint.js';
+import type { Noun } from './results/result.js';
 
 export const VALUE_BYTES_MAX = 10 << 20;
 
+/** Plain puts, linearizable reads of single keys, or both. */
 export interface RequestLoad {
-  readonly work: 'puts';
+  readonly work: 'puts' | 'reads' | 'mixed';
+  /** Only a mixed work has it: from 1 to 99. */
+  readonly readPercent?: number;
   readonly valueBytes: number;
   readonly clients: number;
   /** Null for as many as suit the clients and the endpoints. */
@@ -12,9 +16,9 @@ export interface RequestLoad {
   readonly keys: number;
   /** Of the measurement, or of each step of a sweep. */
   readonly durationMs: number;
-  /** Puts a second; Infinity for as many as the members take. */
+  /** Requests a second; Infinity for as many as the members take. */
   readonly rate: number;
-  /** Null unless the load is a sweep. */
+  /** Without a rate, a limit makes the load a sweep. */
   readonly p99LimitMs: number | null;
   readonly faults: readonly Fault[];
   readonly compacts: boolean;
@@ -46,14 +50,30 @@ export interface KubernetesLoad {
   readonly writes: number;
   /** Measured writes a second; Infinity for as many as the members take. */
   readonly rate: number;
+  readonly p99LimitMs?: number | null;
   readonly warmWrites: number;
   /** At most as many as there are nodes, and as there are pods. */
   readonly clients: number;
   readonly compacts: boolean;
 }
 
+export type Load = RequestLoad | KubernetesLoad;
+
+const NOUNS = { puts: 'puts', reads: 'reads', mixed: 'requests', kubernetes: 'writes' } as const;
+
+export const nounOf = ({ work }: Pick<Load, 'work'>): Noun => NOUNS[work];
+
+export const readPercentOf = ({ work, readPercent = 0 }: RequestLoad): number => (work === 'reads' ? 100 : readPercent);
+
+/** Also takes the settings of a result, in whose JSON an infinite rate is null. */
+export const isSweep = ({ p99LimitMs, rate }: { p99LimitMs?: number | null; rate?: number | null }): boolean =>
+  Boolean(p99LimitMs) && !Number.isFinite(rate);
+
+export const requestsAt = (rate: number, durationMs: number): number =>
+  Math.max(1, Math.round((rate * durationMs) / 1000));
+
 export interface BenchOptions {
-  readonly load: RequestLoad | KubernetesLoad;
+  readonly load: Load;
   readonly etcd: string | undefined;
   readonly dir: string;
   /** The size of each cluster that is started. */

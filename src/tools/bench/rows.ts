@@ -5,7 +5,7 @@ import { cost, percentile, rate } from './method/figures.js';
 import type { Figure } from './method/statistics.js';
 import { millis, whole } from './text.js';
 import type { Row, Slice } from './work.js';
-import { acknowledgedIn } from './work.js';
+import { acknowledgedIn, KINDS, latencyOf, partsOf } from './work.js';
 
 export const rateRow = (label: string): Row => ({
   key: 'perSecond',
@@ -30,6 +30,20 @@ export const LATENCY_ROWS: readonly Row[] = [
   latencyRow('p999Ms', '99.9 %', 0.999, ({ latency }) => latency),
   latencyRow('maxMs', 'maximum', 1, ({ latency }) => latency),
 ];
+
+/** The rate, the median and the p99 of reads and of puts. A kind that had no request has no figures. */
+export const KIND_ROWS: readonly Row[] = KINDS.flatMap((kind) =>
+  [rateRow(''), LATENCY_ROWS[0]!, P99_ROW].map(({ key, label, figure, text }) => ({
+    key: kind + key[0]!.toUpperCase() + key.slice(1),
+    label: label === '' ? `${kind}/s` : `${kind} ${label}`,
+    text,
+    figure: {
+      ...figure,
+      of: (slices) => (latencyOf(partsOf(slices, kind)).count > 0 ? figure.of(partsOf(slices, kind)) : Number.NaN),
+      isSupported: (slices) => figure.isSupported?.(partsOf(slices, kind)) ?? true,
+    },
+  })),
+);
 
 const perWrite = (name: keyof Costs): Figure<Slice> => cost(({ costs }) => costs?.[name] ?? Number.NaN, acknowledgedIn);
 

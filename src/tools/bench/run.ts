@@ -1,7 +1,9 @@
 import { availableParallelism, cpus } from 'node:os';
 import { kubernetesWork } from './kubernetes/work.js';
+import { judge } from './limit.js';
 import { measure, warmUp } from './measure.js';
 import type { BenchOptions } from './options.js';
+import { isSweep } from './options.js';
 import { requestWork } from './requests/work.js';
 import type { Measured } from './results/measured.js';
 import { resultOfRun, resultOfSweep } from './results/measured.js';
@@ -19,14 +21,16 @@ export async function runBench(
   session: Session,
 ): Promise<Measured & { work: Work }> {
   const { load } = options;
-  if (load.work === 'puts' && load.p99LimitMs !== null) {
+  if (load.work !== 'kubernetes' && isSweep(load)) {
     const work = requestWork(load);
     const stores = await warmStores(work, options, keel, session);
     return { work, ...(await resultOfSweep(stores, await sweep(load, stores))) };
   }
-  const work: Work = load.work === 'puts' ? requestWork(load) : kubernetesWork(load);
+  const work: Work = load.work === 'kubernetes' ? kubernetesWork(load) : requestWork(load);
   const stores = await warmStores(work, options, keel, session);
-  return { work, ...(await resultOfRun(work.rows, stores, await measure(work, stores))) };
+  const slices = await measure(work, stores);
+  const outcomes = load.p99LimitMs && !session.signal.aborted ? judge(load, stores, slices) : [];
+  return { work, ...(await resultOfRun(work.rows, stores, slices, outcomes)) };
 }
 
 async function warmStores<R extends Run>(
@@ -58,7 +62,7 @@ async function warmStores<R extends Run>(
 export function settingsOf({ load, target, members, hasTls, dir }: BenchOptions): Result['settings'] {
   return {
     ...load,
-    ...(load.work === 'puts' && { faults: load.faults.map(({ text }) => text) }),
+    ...(load.work !== 'kubernetes' && { faults: load.faults.map(({ text }) => text) }),
     ...(target === null ? { members, hasTls, dir } : { endpoints: target.endpoints }),
     machine: `${availableParallelism()} cores of ${cpus()[0]?.model ?? process.arch}, Node ${process.versions.node}`,
   };

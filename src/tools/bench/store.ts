@@ -116,7 +116,7 @@ async function open<R extends Run>(cluster: Cluster, work: Work<R>, session: Ses
     signal,
     logIn,
     freeQuota,
-    timeline: new Timeline(work.unit, tellOfStore),
+    timeline: new Timeline(`${work.noun}/s`, tellOfStore),
     tell: tellOfStore,
     note: (line) => notes.push(`${name}: ${line}`),
     fail: (line) => errors.push(`${name}: ${line}`),

@@ -1,20 +1,20 @@
 /** `--sweep`: finds the highest rate that each store sustains within a limit on the 99th percentile. */
+import { outcomeOf, reportMiss, worstP99 } from './limit.js';
 import { generatorLimit, restOf, withGeneratorTime } from './measure.js';
 import { inSlices } from './method/slices.js';
 import type { RequestLoad } from './options.js';
+import { nounOf } from './options.js';
 import type { RequestRun } from './requests/work.js';
 import type { StepResult } from './results/result.js';
 import type { Store } from './store.js';
 import { millis, whole } from './text.js';
 import type { Slice } from './work.js';
-import { latencyOf, rateOf, total } from './work.js';
+import { latencyOf, rateOf } from './work.js';
 
 /** The search ends when the best rate and the next higher one differ by at most this factor. */
 const RESOLUTION = 1.1;
 /** An interval needs three turns. Shorter turns would hide a growing backlog. */
 const TURNS = { min: 3, ms: 3000 };
-/** A store has kept up with a step if it has needed at most this multiple of the step's time. */
-const OVERTIME_MAX = 1.05;
 /** A shorter step may miss the store's periodic work. At 6,000 puts per second, LevelDB merges its tables about every 15 s. */
 const STEADY_MS = 60_000;
 /** The number of steps after which a store that has passed none is given up. */
@@ -54,12 +54,12 @@ function nextRate(steps: readonly Step[], limitMs: number): number | null {
 export async function sweep(load: RequestLoad, stores: readonly Store<RequestRun>[]): Promise<Step[][]> {
   const { durationMs } = load;
   const turns = stores.length === 1 ? 1 : Math.max(TURNS.min, Math.round(durationMs / TURNS.ms));
-  const slowest = Math.min(...stores.map(({ run }) => Math.min(run.warmRate, (1000 * run.putsLeft) / durationMs)));
+  const slowest = Math.min(...stores.map(({ run }) => Math.min(run.warmRate, (1000 * run.requestsLeft) / durationMs)));
   const first = standardRate(slowest / 12);
   const searches = stores.map((store) => ({ store, steps: [] as Step[], wanted: first as number | null }));
   for (;;) {
     const fits = ({ run }: Store<RequestRun>, rate: number) =>
-      !run.isCutShort && (rate * durationMs) / 1000 <= run.putsLeft;
+      !run.isCutShort && (rate * durationMs) / 1000 <= run.requestsLeft;
     const open = searches.filter(({ store, wanted }) => wanted !== null && fits(store, wanted));
     if (open.length === 0) break;
     const rate = Math.min(...open.map(({ wanted }) => wanted!));
@@ -74,11 +74,13 @@ export async function sweep(load: RequestLoad, stores: readonly Store<RequestRun
     for (const [i, search] of takers.entries()) {
       const { store, steps } = search;
       const slices = results[i]!;
-      const outcome = outcomeOf(slices, load);
+      const outcome = outcomeOf(slices, load, rate);
       // Part of a step does not show that the store sustains the rate.
-      if (store.run.isCutShort && outcome !== 'puts failed') continue;
-      const p99 = millis(latencyOf(slices).quantile(0.99));
-      store.site.tell(`step of ${whole(rate)} a second: ${whole(rateOf(slices))} puts/s, p99 ${p99} ms, ${outcome}`);
+      if (store.run.isCutShort && !outcome.endsWith('failed')) continue;
+      const p99 = millis(worstP99(slices));
+      store.site.tell(
+        `step of ${whole(rate)} a second: ${whole(rateOf(slices))} ${nounOf(load)}/s, p99 ${p99} ms, ${outcome}`,
+      );
       steps.push({ rate, outcome, slices });
       steps.sort((a, b) => a.rate - b.rate);
       if (search.wanted === rate) search.wanted = nextRate(steps, load.p99LimitMs!);
@@ -99,7 +101,8 @@ export async function sweep(load: RequestLoad, stores: readonly Store<RequestRun
     if (wanted !== null) {
       const cause = store.run.isCutShort ? '' : ', at the limit of bytes';
       note(`the sweep ended early${cause}, so the store may sustain more than shown.`);
-    } else if (best === undefined) note('no step was within the limit.');
+    }
+    if (best === undefined && !store.site.signal.aborted) reportMiss(store, stores, 'no step was within the limit');
   }
   return searches.map(({ steps }) => steps);
 }
@@ -114,13 +117,4 @@ async function takeTurns(
   const finish = (store: Store, turn: Slice[]) => restOf(store).then(() => turn);
   // These rates fill the machine, so the stores take turns as they do at full speed.
   return (await inSlices(stores, { isPaced: false, slices: turns }, { load, finish })).map((all) => all.flat());
-}
-
-function outcomeOf(slices: readonly Slice[], { durationMs, p99LimitMs }: RequestLoad): Step['outcome'] {
-  if (total(slices, 'failed') > 0) return 'puts failed';
-  const latency = latencyOf(slices);
-  // Even a store that keeps up answers the last put of each turn one round trip after the turn's end.
-  const neededMs = total(slices, 'elapsedMs') - slices.length * latency.quantile(0);
-  if (total(slices, 'unsent') > 0 || neededMs > OVERTIME_MAX * durationMs) return 'fell behind';
-  return latency.quantile(0.99) <= p99LimitMs! ? 'within the limit' : 'p99 too high';
 }

@@ -3,7 +3,7 @@ import type { Second } from './results/result.js';
 import { millis, whole } from './text.js';
 
 const TICK_MS = 100;
-/** A shorter remainder after the last whole second has only the answers to the last writes, and no meaningful rate. */
+/** A shorter remainder after the last whole second has only the answers to the last requests, and no meaningful rate. */
 const REMAINDER_MS_MIN = 250;
 
 /** Counts and shows each second by itself. Its clock runs only during the store's own measured slices. */
@@ -34,7 +34,7 @@ export class Timeline {
     }
   }
 
-  /** @param latencyMs null for a write that failed */
+  /** @param latencyMs null for a request that failed */
   record(now: number, latencyMs: number | null): void {
     if (this.#origin === null) return;
     this.#advance(now);

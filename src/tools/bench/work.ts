@@ -4,7 +4,7 @@ import { Histogram } from './histogram.js';
 import type { Members } from './members.js';
 import type { Figure } from './method/statistics.js';
 import type { Target } from './options.js';
-import type { FaultMark } from './results/result.js';
+import type { FaultMark, Noun } from './results/result.js';
 import type { Timeline } from './timeline.js';
 
 /** Bytes that a write adds to a database beside its value, at most; a database's file may take twice its rows. */
@@ -20,10 +20,10 @@ const HURRIED_MS = 1000;
 export interface Work<R extends Run = Run> {
   /** Says what is about to be measured. */
   readonly title: string;
-  readonly unit: 'puts/s' | 'writes/s';
+  readonly noun: Noun;
   /** Size of the largest value. */
   readonly valueBytes: number;
-  /** Whether the writes come at a fixed rate. */
+  /** Whether the requests come at a fixed rate. */
   readonly isPaced: boolean;
   readonly hasFaults?: boolean;
   /** Whether the work may write more than the site's bytes, by compacting. */
@@ -53,7 +53,7 @@ export interface Run {
 export interface Findings {
   /** Acknowledged writes that the store does not have; null if that is unknown. */
   readonly missing: number | null;
-  /** Failed writes by cause. */
+  /** Failed requests by cause. */
   readonly failures: Readonly<Record<string, number>>;
   readonly faults: readonly FaultMark[];
 }
@@ -83,18 +83,23 @@ export interface Site {
 }
 
 export interface Timed {
-  /** From the moment at which each write was due until its acknowledgement. At full speed, a write is due when it is sent. */
+  /** From the moment at which each request was due until its answer. At full speed, a request is due when it is sent. */
   readonly latency: Histogram;
   /** At a fixed rate, the part of the latency for which the generator itself was late. */
   readonly lateness?: Histogram;
   readonly elapsedMs: number;
 }
 
+export const KINDS = ['reads', 'puts'] as const;
+export type Kind = (typeof KINDS)[number];
+
 export interface Slice extends Timed {
+  /** The same requests by their kind, if the work has plain requests. */
+  readonly parts?: Readonly<Record<Kind, Pick<Slice, 'latency' | 'unsent'>>>;
   readonly failed?: number;
-  /** Writes that were due and never sent. `latency` includes them. */
+  /** Requests that were due and never sent. `latency` includes them. */
   readonly unsent?: number;
-  /** The longest time in which a write was due and none was acknowledged. */
+  /** The longest time in which a request was due and none succeeded. */
   readonly longestPauseMs?: number;
   /** CPU time of this process. */
   readonly generatorMs?: number;
@@ -114,6 +119,10 @@ export interface Row {
 }
 
 export const acknowledgedIn = ({ latency, unsent = 0 }: Slice): number => latency.count - unsent;
+
+/** @returns the slices as if they had only the requests of one kind */
+export const partsOf = (slices: readonly Slice[], kind: Kind): Slice[] =>
+  slices.flatMap(({ parts, elapsedMs }) => (parts ? { ...parts[kind], elapsedMs } : []));
 
 export const total = (slices: readonly Slice[], field: 'elapsedMs' | 'failed' | 'unsent' | 'generatorMs'): number =>
   slices.reduce((sum, slice) => sum + (slice[field] ?? 0), 0);

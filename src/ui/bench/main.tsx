@@ -15,7 +15,7 @@ const NINES: Scale = {
   text: (nines) => `${Number((100 - 100 / 10 ** nines).toFixed(2))} %`,
 };
 
-function Report({ summary, flags, result, baseline, tables }: ReportData) {
+function Report({ summary, flags, noun, isSweep, result, baseline, tables }: ReportData) {
   const stores = [
     ...result.stores.map((store, i) => ({ ...store, label: store.name, color: COLORS[i]!, isDashed: false })),
     ...(baseline?.stores ?? []).map((store, i) => ({
@@ -65,14 +65,14 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
           <li key={remark}>{remark}</li>
         ))}
       </ul>
-      {p99LimitMs && (
+      {isSweep && (
         <Chart
           title="99th percentile of latency by offered load"
-          x={{ label: 'offered puts per second' }}
+          x={{ label: `offered ${noun} per second` }}
           y={LATENCY}
           lines={[...curves, limit]}
           marks={result.stores.flatMap((store, i) => marksOf(store, COLORS[i]!))}
-          caption="◯ is the highest rate within the limit. ✕ is a step that fell behind its rate, or in which puts failed."
+          caption={`◯ is the highest rate within the limit. ✕ is a step that fell behind its rate, or in which ${noun} failed.`}
         />
       )}
       <section>
@@ -83,15 +83,15 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
       <Chart
         title="Throughput over time"
         x={TIME}
-        y={{ label: 'acknowledged writes per second' }}
+        y={{ label: `successful ${noun} per second` }}
         lines={overTime('perSecond')}
         bands={bands}
       />
       {hasFailures && (
         <Chart
-          title="Failed puts"
+          title={`Failed ${noun}`}
           x={TIME}
-          y={{ label: 'failed puts per second' }}
+          y={{ label: `failed ${noun} per second` }}
           lines={overTime('failed')}
           bands={bands}
         />
@@ -99,7 +99,7 @@ function Report({ summary, flags, result, baseline, tables }: ReportData) {
       <Chart title="99th percentile over time" x={TIME} y={LATENCY} lines={overTime('p99Ms')} bands={bands} />
       <Chart title="Median over time" x={TIME} y={LATENCY} lines={overTime('p50Ms')} bands={bands} />
       <Chart
-        title={p99LimitMs ? "Percentiles at each store's best rate" : 'Percentiles'}
+        title={isSweep ? "Percentiles at each store's best rate" : 'Percentiles'}
         x={NINES}
         y={LATENCY}
         lines={percentiles}
@@ -113,7 +113,7 @@ function marksOf({ steps, figures }: StoreResult, color: string): Mark[] {
     const place = { x: rate, y: p99Ms, color };
     if (rate === figures.rateWithinLimit)
       return [{ ...place, symbol: '◯', label: `${rate.toLocaleString('en-US')}/s` }];
-    return outcome === 'fell behind' || outcome === 'puts failed' ? [{ ...place, symbol: '✕', label: '' }] : [];
+    return outcome === 'fell behind' || outcome.endsWith('failed') ? [{ ...place, symbol: '✕', label: '' }] : [];
   });
 }
 

@@ -125,6 +125,17 @@ describe('the report of keel bench', () => {
     expect(await page.textContent('table')).toMatch(/missing puts00$/);
   });
 
+  test('names the reads of a mix, and draws no sweep for a limit at a fixed rate', needs('chromium'), async () => {
+    const to = `--endpoints=${await new StandIn().listen()}`;
+    await bench(`${to} --work=mixed --keys=3 --rate=50 --duration=1s --p99=1us --report=report.html`);
+    const page = await openReport();
+    expect(await page.textContent('h1')).toMatch(/handled \d+ requests\/s .*missed the limit/);
+    expect(await page.textContent('code')).toMatch(/--work mixed .*--read-percent 90 /);
+    expect(await page.textContent('code')).not.toContain('--sweep');
+    expect(await page.textContent('table')).toMatch(/reads\/s.*puts\/s/);
+    expect(await page.evaluate(HAS_LINES)).toEqual(Array(4).fill(true));
+  });
+
   test('draws the puts that have failed', needs('chromium'), async () => {
     const store = new StandIn((n) => (n % 2 === 0 ? { applied: 0, error: [14, 'etcdserver: no leader'] } : {}));
     await bench(`--endpoints=${await store.listen()} --clients=4 --duration=1s --report=report.html`);

@@ -69,6 +69,28 @@ describe('keel bench', () => {
     },
   );
 
+  test('compares the reads and puts of Keel and etcd, also with a baseline', needs('etcd-3.7'), async () => {
+    const flags = [...SHORT, '--work=mixed', '--keys=5', '--value-size=100KB', `--etcd=${findProgram('etcd-3.7')}`];
+    const baseline = join(dir, 'old.json');
+    writeFileSync(baseline, (await bench(...flags, '--json')).out);
+    const { code, out, err } = await bench(...flags, `--baseline=${baseline}`);
+    expect(code, err).toBe(0);
+    // The stores are compared with each other, and each with its baseline.
+    for (const label of ['reads/s', 'puts/s', 'reads 99 %, ms', 'puts 99 %, ms'])
+      expect(out.match(new RegExp(`^${label} +[\\d,.]+ +[\\d,.]+ +[\\d.]+x$`, 'gm')), label).toHaveLength(3);
+    expect(await bench(`--baseline=${baseline}`)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('it has measured --work mixed'),
+    });
+  });
+
+  test('holds the traffic of Kubernetes to --p99', async () => {
+    const member = await startTestMember();
+    onTestFinished(() => member.stop());
+    const flags = [...KUBERNETES, `--endpoints=${member.endpoints}`, '--writes=20', '--rate=40', '--p99=1us'];
+    expect(await bench(...flags)).toMatchObject({ code: 1, err: expect.stringContaining('--p99 0.001ms was missed') });
+  });
+
   test('logs in at endpoints, stays within their quota, and removes its own keys alone, also after Ctrl-C', async () => {
     const flags = ['--quota-backend-bytes=4000000', '--bcrypt-cost=4'];
     await withCluster({ kind: 'keel', size: 1, flags }, async ({ endpoints }) => {
@@ -239,7 +261,13 @@ describe('keel bench', () => {
     ['--endpoints unix:socket', 'keel bench needs a TCP port'],
     ['--endpoints 127.0.0.1:1 --cert package.json', '--cert and --key go together'],
     ['--endpoints 127.0.0.1:1 --cert LICENSE --key LICENSE', 'are no certificate with its key'],
-    ['--work reads', '--work reads: write puts, kubernetes or ordinary'],
+    ['--work gets', '--work gets: write puts, reads, mixed, kubernetes or ordinary'],
+    ['--read-percent 50', '--read-percent has no effect without --work mixed'],
+    ['--work reads --read-percent 50', '--read-percent has no effect without --work mixed'],
+    ['--work kubernetes --read-percent 50', '--read-percent has no effect with --work kubernetes'],
+    ['--work mixed --read-percent 100', '--read-percent 100: write a whole number from 1 to 99'],
+    ['--work reads --endpoints 127.0.0.1:1 --compact', '--compact has no effect with --work reads'],
+    ['--work kubernetes --p99 5ms', '--p99 has no effect without --rate'],
     ['--pods 5', '--pods has no effect without --work kubernetes'],
     ['--work kubernetes --duration 5s', '--duration has no effect with --work kubernetes'],
     ['--work kubernetes --compact', '--compact has no effect without --endpoints'],
@@ -247,7 +275,7 @@ describe('keel bench', () => {
     ['--work kubernetes --pod-size 3', '--pod-size 3: write 6000'],
     ['--work kubernetes --nodes 5 --clients 6', '--clients 6: no two clients write the same object'],
     ['--sweep --rate 5', '--rate has no effect with --sweep'],
-    ['--p99 5ms', '--p99 has no effect without --sweep'],
+    ['--p99 5ms', '--p99 has no effect without --rate or --sweep'],
     ['--fault kill', '--fault kill: write kill:leader@3s'],
     ['--fault kill:leader@9', 'use a longer --duration'],
     ['--fault kill:leader@1 --endpoints 127.0.0.1:1', 'only on members that the benchmark has started'],

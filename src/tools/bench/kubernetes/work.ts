@@ -21,7 +21,7 @@ export function kubernetesWork(load: KubernetesLoad): Work {
   const advice = `the work needs ${formatBytes(bytes)}, so use fewer --pods, --nodes or --writes`;
   return {
     title: compacts ? title : `${title}\n${omission}`,
-    unit: 'writes/s',
+    noun: 'writes',
     valueBytes: largestValueBytes(load),
     isPaced: Number.isFinite(rate),
     slices: slicesOf(load),

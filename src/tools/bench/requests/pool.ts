@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RingBuffer } from '../../../base/util/collections/ring-buffer.js';
-import { KV } from '../../../base/wire/index.js';
 import { GrpcCode } from '../../../client/index.js';
 import { connect } from '../connect.js';
 import type { Call, CallError, LoadConnection } from '../connection.js';
@@ -15,12 +14,12 @@ const CONNECT_MS = 5000;
 
 interface Link {
   readonly connection: LoadConnection;
-  /** A draining connection gets no more puts. Its clients have moved on, but its answers still count. */
+  /** A draining connection gets no more requests. Its clients have moved on, but its answers still count. */
   state: 'connecting' | 'ready' | 'draining';
   silentSince: number;
 }
 
-/** The connections of the clients. They take puts in turn, and share the clients of an endpoint that is down until it is back. */
+/** The connections of the clients. They take requests in turn, and share the clients of an endpoint that is down until it is back. */
 export class ConnectionPool {
   onEnd: (call: Call, error: CallError | null, now: number) => void = () => {};
   /** The endpoints that have never accepted a connection, with the reason. */
@@ -37,7 +36,7 @@ export class ConnectionPool {
   #endpoints: readonly string[];
   #token: string | undefined;
   #isLoggingIn = false;
-  /** The ready connections with fewer puts in flight than `#share`. Null after a change of state, until `#balance` has run. */
+  /** The ready connections with fewer requests in flight than `#share`. Null after a change of state, until `#balance` has run. */
   #available: RingBuffer<Link> | null = null;
   #share = 0;
   #busyClients = 0;
@@ -66,10 +65,10 @@ export class ConnectionPool {
   }
 
   /** Only to be called right after `hasFreeClient` has returned true. */
-  send(message: Buffer, call: Call, now: number): void {
+  send(path: string, message: Buffer, call: Call, now: number): void {
     const link = this.#available!.shift()!;
     if (link.connection.inFlight === 0) link.silentSince = now;
-    link.connection.call(KV.Put.path, message, call);
+    link.connection.call(path, message, call);
     this.#busyClients++;
     if (link.connection.inFlight < this.#share) this.#available!.push(link);
   }
@@ -160,7 +159,7 @@ export class ConnectionPool {
   async #logIn(): Promise<void> {
     if (this.#isLoggingIn) return;
     this.#isLoggingIn = true;
-    // After a failure, the next refused put leads here again.
+    // After a failure, the next refused request leads here again.
     this.#token = await this.#site.logIn().catch(() => this.#token);
     this.#isLoggingIn = false;
     this.moveTo(this.#endpoints);

@@ -43,6 +43,10 @@ export class KeyVersions {
     return String(key).padStart(this.#digits, '0');
   }
 
+  acknowledgedOf(key: number): number {
+    return this.#acknowledged[key]!;
+  }
+
   record(key: number, error: CallError | null): void {
     if (error === null) this.#acknowledged[key]!++;
     else if (!NEVER_APPLIED.has(error.code) && error.message !== 'etcdserver: too many requests')

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { Load } from '../options.js';
 import type { FaultMark, Result, Second, StepResult, StoreResult } from './result.js';
 import { FORMAT } from './result.js';
 import { flagOf, settingText } from './settings.js';
@@ -35,7 +36,14 @@ const isResult = having<Result>({
 });
 
 /** @throws Error with a line for the user */
-export function readBaseline(path: string): Result {
+export function readBaseline(path: string, work: Load['work']): Result {
+  const baseline = readResult(path);
+  // The figures of all works have the same names, so the rate of reads would be divided by one of puts.
+  if (baseline.settings.work === work) return baseline;
+  throw new Error(`--baseline ${path}: it has measured --work ${baseline.settings.work}; name a run of the same work`);
+}
+
+function readResult(path: string): Result {
   try {
     const result: Result = JSON.parse(readFileSync(path, 'utf8'));
     if (isResult(result) && result.stores.length > 0) return result;

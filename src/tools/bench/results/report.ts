@@ -1,5 +1,6 @@
 import { readPageFile } from '../../../base/release/page-file.js';
 import { shellWord } from '../../../base/util/text/shell-word.js';
+import { isSweep } from '../options.js';
 import { millis, whole } from '../text.js';
 import type { Work } from '../work.js';
 import type { ReportData, Result, StoreResult } from './result.js';
@@ -10,10 +11,18 @@ import { reportTablesOf } from './tables.js';
 export function reportOf(work: Work, result: Result, baseline: Result | null, etcd?: string): string {
   const [script, style] = ['bench.js', 'bench.css'].map(readPageFile);
   if (!script || !style) throw new Error('the report is not built; "npm run build" does');
-  const tables = reportTablesOf(work.rows, result, baseline);
+  const tables = reportTablesOf(work, result, baseline);
   const summary = summaryOf(work, result);
   const flags = flagsOf(result.settings) + (etcd === undefined ? '' : ` --etcd ${shellWord(etcd)}`);
-  const page: ReportData = { summary, flags, result, baseline, tables };
+  const page: ReportData = {
+    summary,
+    flags,
+    noun: work.noun,
+    isSweep: isSweep(result.settings),
+    result,
+    baseline,
+    tables,
+  };
   // The text of a server's error could otherwise close the script element.
   const data = JSON.stringify(page).replaceAll('<', '\\u003c');
   return `<!doctype html>
@@ -31,17 +40,20 @@ export function reportOf(work: Work, result: Result, baseline: Result | null, et
 `;
 }
 
-function summaryOf({ unit }: Work, { stores, settings, isPartial, errors }: Result): string {
-  const clauseOf = ({ name, figures, faults }: StoreResult): string => {
+function summaryOf({ noun }: Work, { stores, settings, isPartial, errors }: Result): string {
+  const unit = `${noun}/s`;
+  const clauseOf = ({ name, figures, faults, outcome }: StoreResult): string => {
     const { rateWithinLimit, perSecond, p99Ms, longestPauseMs, failed, missing } = figures;
     const parts = [];
     if (rateWithinLimit !== undefined) {
       const rate = rateWithinLimit === null ? 'none of the rates tried' : `${whole(rateWithinLimit)} ${unit}`;
       parts.push(`sustained ${rate} within a p99 of ${settings.p99LimitMs} ms`);
     } else if (perSecond && p99Ms) parts.push(`handled ${whole(perSecond)} ${unit} with a p99 of ${millis(p99Ms)} ms`);
-    else parts.push('acknowledged no write');
+    else parts.push(`handled no ${noun}`);
+    if (outcome)
+      parts.push(`${outcome === 'within the limit' ? 'met' : 'missed'} the limit of ${settings.p99LimitMs} ms`);
     if (faults.length > 0 && longestPauseMs) parts.push(`paused for up to ${whole(longestPauseMs)} ms`);
-    if (failed) parts.push(`failed ${whole(failed)} of the puts`);
+    if (failed) parts.push(`failed ${whole(failed)} of the ${noun}`);
     if (missing) parts.push(`lost ${whole(missing)} of the acknowledged puts`);
     return `${name} ${new Intl.ListFormat('en').format(parts)}`;
   };

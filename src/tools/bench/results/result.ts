@@ -6,6 +6,12 @@ import type { Comparison } from '../method/statistics.js';
 
 export const FORMAT = 'keel-bench/1';
 
+/** What a work sends. */
+export type Noun = 'puts' | 'reads' | 'requests' | 'writes';
+
+/** How a store has done at a rate, with a limit on the p99. */
+export type Outcome = 'within the limit' | 'p99 too high' | 'fell behind' | 'ended early' | `${Noun} failed`;
+
 export interface Result {
   readonly format: typeof FORMAT;
   readonly title: string;
@@ -13,7 +19,12 @@ export interface Result {
   /** Present if a signal has ended the run early. */
   readonly isPartial?: true;
   /** Everything that two runs must share to be comparable. */
-  readonly settings: Readonly<{ machine?: string; p99LimitMs?: number | null; [name: string]: unknown }>;
+  readonly settings: Readonly<{
+    machine?: string;
+    rate?: number | null;
+    p99LimitMs?: number | null;
+    [name: string]: unknown;
+  }>;
   readonly stores: readonly StoreResult[];
   /** The first store against the second, by the name of the figure. A sweep compares the p99, by the rate of the step. */
   readonly comparisons: Readonly<Record<string, Comparison>>;
@@ -24,6 +35,8 @@ export interface Result {
 
 export interface StoreResult {
   readonly name: string;
+  /** Present after a whole run with `--p99` at a fixed rate. */
+  readonly outcome?: Outcome;
   /** A figure is absent if the work does not have it, and null if it could not be measured. */
   readonly figures: Readonly<Record<string, number | null>>;
   readonly failures: Readonly<Record<string, number>>;
@@ -36,14 +49,15 @@ export interface StoreResult {
 
 export interface StepResult {
   readonly rate: number;
-  readonly outcome: 'within the limit' | 'p99 too high' | 'fell behind' | 'puts failed';
+  readonly outcome: Outcome;
   readonly perSecond: number;
   readonly p50Ms: number | null;
+  /** In a mixed work, the higher p99 of reads and puts. */
   readonly p99Ms: number | null;
   readonly latenessP99Ms: number;
 }
 
-/** The writes that ended in one second. Latencies are null if no write was acknowledged. */
+/** The requests that ended in one second. Latencies are null if none succeeded. */
 export interface Second {
   /** The end of the interval, counted from the start of the measurement. */
   readonly second: number;
@@ -67,6 +81,8 @@ export type Table = readonly (readonly string[])[];
 export interface ReportData {
   readonly summary: string;
   readonly flags: string;
+  readonly noun: Noun;
+  readonly isSweep: boolean;
   readonly result: Result;
   readonly baseline: Result | null;
   readonly tables: readonly Table[];

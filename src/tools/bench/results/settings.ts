@@ -1,9 +1,11 @@
 /** Shows the settings of a result as the user writes them. */
 import type { SizeRange } from '../options.js';
+import { isSweep } from '../options.js';
 import type { Result } from './result.js';
 
 /** The other settings have the name of their flag. */
 const NAMES: Readonly<Record<string, string>> = {
+  readPercent: '--read-percent',
   valueBytes: '--value-size',
   durationMs: '--duration',
   p99LimitMs: '--p99',
@@ -36,5 +38,5 @@ export function flagsOf(settings: Result['settings']): string {
     if (name === 'machine' || text === NOT_SET) return [];
     return settings[name] === true ? flagOf(name) : `${flagOf(name)} ${text}`;
   });
-  return [...flags, ...(settings.p99LimitMs ? ['--sweep'] : [])].join(' ');
+  return [...flags, ...(isSweep(settings) ? ['--sweep'] : [])].join(' ');
 }

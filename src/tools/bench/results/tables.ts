@@ -1,8 +1,8 @@
 import type { Comparison } from '../method/statistics.js';
 import { intervalText } from '../method/statistics.js';
 import { millis, whole } from '../text.js';
-import type { Row } from '../work.js';
-import type { Result, StoreResult, Table } from './result.js';
+import type { Row, Work } from '../work.js';
+import type { Noun, Result, StoreResult, Table } from './result.js';
 
 const CELL_WIDTH = 14;
 const UNKNOWN = '-';
@@ -10,23 +10,23 @@ const UNKNOWN = '-';
 type Line = Omit<Row, 'figure'>;
 
 /** Figures that are shown without a ratio. */
-const FACTS: readonly Line[] = [
+const factsOf = (noun: Noun): Line[] => [
   { key: 'latenessP99Ms', label: 'generator late 99 %, ms', text: millis },
   { key: 'longestPauseMs', label: 'longest pause, ms', text: millis },
-  { key: 'acknowledged', label: 'acknowledged puts', text: whole },
-  { key: 'failed', label: 'failed puts', text: whole },
-  { key: 'unsent', label: 'unsent puts', text: whole },
+  { key: 'acknowledged', label: noun === 'puts' ? 'acknowledged puts' : `successful ${noun}`, text: whole },
+  { key: 'failed', label: `failed ${noun}`, text: whole },
+  { key: 'unsent', label: `unsent ${noun}`, text: whole },
   { key: 'missing', label: 'missing puts', text: whole },
 ];
 
-export function tablesOf(rows: readonly Row[], result: Result, baseline: Result | null): Table[] {
-  const { steps, figures, verdicts, baselines } = partsOf(rows, result, baseline);
+export function tablesOf(work: Work, result: Result, baseline: Result | null): Table[] {
+  const { steps, figures, verdicts, baselines } = partsOf(work, result, baseline);
   return [...steps, figures, verdicts, ...baselines].filter(hasRows);
 }
 
 /** A page is wider than a terminal, so each figure gets one row with its verdict and its baselines. */
-export function reportTablesOf(rows: readonly Row[], result: Result, baseline: Result | null): Table[] {
-  const { steps, figures, verdicts, baselines } = partsOf(rows, result, baseline);
+export function reportTablesOf(work: Work, result: Result, baseline: Result | null): Table[] {
+  const { steps, figures, verdicts, baselines } = partsOf(work, result, baseline);
   const baselineColumns = baselines.map((table) => {
     const head = ['', `${table[0]![1]}, baseline`, 'ratio'];
     return table.map((row, i) => (i === 0 ? head : row.toSpliced(1, 1)));
@@ -43,17 +43,17 @@ function joinByLabel(left: Table, right: Table): Table {
   });
 }
 
-function partsOf(rows: readonly Row[], { stores, comparisons, settings }: Result, baseline: Result | null) {
-  const answer = { key: 'rateWithinLimit', label: `puts/s within a p99 of ${settings.p99LimitMs} ms`, text: whole };
+function partsOf({ rows, noun }: Work, { stores, comparisons, settings }: Result, baseline: Result | null) {
+  const answer = { key: 'rateWithinLimit', label: `${noun}/s within a p99 of ${settings.p99LimitMs} ms`, text: whole };
   const lines = [answer, ...rows];
   const steps = stores[0]!.steps.map(({ rate }) => ({ key: `${rate}`, label: `99 % at ${whole(rate)}/s` }));
   return {
-    steps: [...stores.map(stepsTable), verdictsTable(steps, comparisons)],
-    figures: figuresTable(lines, stores),
+    steps: [...stores.map((store) => stepsTable(store, noun)), verdictsTable(steps, comparisons)],
+    figures: figuresTable(lines, noun, stores),
     verdicts: verdictsTable(rows, comparisons),
     baselines: stores.flatMap((store, i) => {
       const earlier = baseline?.stores[i];
-      return earlier ? [figuresTable(lines, [store, { ...earlier, name: 'baseline' }])] : [];
+      return earlier ? [figuresTable(lines, noun, [store, { ...earlier, name: 'baseline' }])] : [];
     }),
   };
 }
@@ -61,10 +61,10 @@ function partsOf(rows: readonly Row[], { stores, comparisons, settings }: Result
 const cell = (value: number | null | undefined, text: Line['text']): string =>
   typeof value === 'number' ? text(value) : UNKNOWN;
 
-function figuresTable(lines: readonly Line[], stores: readonly StoreResult[]): Table {
+function figuresTable(lines: readonly Line[], noun: Noun, stores: readonly StoreResult[]): Table {
   const hasRatio = stores.length === 2;
   const table = [['', ...stores.map(({ name }) => name), ...(hasRatio ? ['ratio'] : [])]];
-  for (const line of [...lines, ...FACTS]) {
+  for (const line of [...lines, ...factsOf(noun)]) {
     const values = stores.map(({ figures }) => figures[line.key]);
     const [ours, theirs] = values;
     if (ours === undefined) continue;
@@ -85,12 +85,12 @@ function verdictsTable(lines: readonly Omit<Line, 'text'>[], comparisons: Readon
   return table;
 }
 
-function stepsTable({ name, steps }: StoreResult): Table {
+function stepsTable({ name, steps }: StoreResult, noun: Noun): Table {
   const rows = steps.map(({ rate, perSecond, p50Ms, p99Ms, latenessP99Ms, outcome }) => {
     const latencies = [p50Ms, p99Ms, latenessP99Ms].map((ms) => cell(ms, millis));
     return [`${whole(rate)}/s`, whole(perSecond), ...latencies, outcome];
   });
-  return [[name, 'puts/s', 'median, ms', '99 %, ms', 'generator late, ms', 'outcome'], ...rows];
+  return [[name, `${noun}/s`, 'median, ms', '99 %, ms', 'generator late, ms', 'outcome'], ...rows];
 }
 
 export function textOf(table: Table): string {
