@@ -43,7 +43,7 @@ export function slowDiskStages(options: BenchOptions): Stage<System>[] {
 
 function prepare(system: System): Promise<unknown> {
   const puts = { ...PUTS, clients: 100, connections: 2 };
-  const burst = { rate: Infinity, durationMs: WARM_MS_MAX, putsMax: WARM_PUTS / 3 };
+  const burst = { rate: Infinity, durationMs: WARM_MS_MAX, requestsMax: WARM_PUTS / 3 };
   return Promise.all(system.cluster.members.map(({ clientPort }) => sendPuts(clientPort, puts, burst)));
 }
 

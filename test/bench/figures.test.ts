@@ -292,7 +292,7 @@ describe('--p99 at a fixed rate', () => {
     ['the p99 is higher', () => storeWith(() => 20), '--p99=19ms', 'p99 too high'],
     ['a put fails', () => storeWith(() => 5, { 50: denied }), '--p99=1h', 'puts failed'],
     ['puts are never sent', () => storeWith(() => 100), '--p99=1h', 'fell behind'],
-    ['all puts are sent, but too slowly', () => storeWith(() => 30), '--p99=1h', 'fell behind'],
+    ['all puts are sent, but too slowly', () => storeWith(() => 28), '--p99=1h', 'fell behind'],
     [
       'the quota ends the run early',
       () =>

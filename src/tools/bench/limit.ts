@@ -14,7 +14,8 @@ const OVERTIME_MAX = 1.05;
 export const worstP99 = (slices: readonly Slice[]): number =>
   Math.max(...[slices, ...KINDS.map((kind) => partsOf(slices, kind))].map((some) => latencyOf(some).quantile(0.99)));
 
-export function outcomeOf(slices: readonly Slice[], load: Load, rate: number): Outcome {
+/** @param turns the number of uninterrupted loads that the slices come from */
+export function outcomeOf(slices: readonly Slice[], load: Load, rate: number, turns: number): Outcome {
   if (total(slices, 'failed') > 0) return `${nounOf(load)} failed`;
   const latency = latencyOf(slices);
   const [planned, plannedMs] =
@@ -22,10 +23,10 @@ export function outcomeOf(slices: readonly Slice[], load: Load, rate: number): O
       ? [load.writes, (1000 * load.writes) / rate]
       : [requestsAt(rate, load.durationMs), load.durationMs];
   // Even a store that keeps up answers the last request of each turn one round trip after the turn's end.
-  const neededMs = total(slices, 'elapsedMs') - slices.length * latency.quantile(0);
+  const neededMs = total(slices, 'elapsedMs') - turns * latency.quantile(0);
   if (total(slices, 'unsent') > 0 || neededMs > OVERTIME_MAX * plannedMs) return 'fell behind';
   // Each turn rounds its number of requests.
-  if (latency.count < Math.max(1, planned - slices.length)) return 'ended early';
+  if (latency.count < Math.max(1, planned - (turns - 1))) return 'ended early';
   return worstP99(slices) <= load.p99LimitMs! ? 'within the limit' : 'p99 too high';
 }
 
@@ -36,7 +37,9 @@ export const reportMiss = (store: Store, stores: readonly Store[], line: string)
 /** Tells the user how each store has done at a fixed rate. @param slices of each store */
 export function judge(load: Load, stores: readonly Store[], slices: readonly Slice[][]): Outcome[] {
   return stores.map((store, i) => {
-    const outcome = outcomeOf(slices[i]!, load, load.rate);
+    // Plain requests at a fixed rate are one load, which is cut into slices afterwards.
+    const turns = load.work === 'kubernetes' ? slices[i]!.length : 1;
+    const outcome = outcomeOf(slices[i]!, load, load.rate, turns);
     const why = reasonOf(outcome, slices[i]!, load);
     if (outcome === 'within the limit') store.site.note(`--p99 ${load.p99LimitMs}ms was met: ${why}.`);
     else reportMiss(store, stores, `--p99 ${load.p99LimitMs}ms was missed: ${why}`);

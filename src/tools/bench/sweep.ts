@@ -74,7 +74,7 @@ export async function sweep(load: RequestLoad, stores: readonly Store<RequestRun
     for (const [i, search] of takers.entries()) {
       const { store, steps } = search;
       const slices = results[i]!;
-      const outcome = outcomeOf(slices, load, rate);
+      const outcome = outcomeOf(slices, load, rate, turns);
       // Part of a step does not show that the store sustains the rate.
       if (store.run.isCutShort && !outcome.endsWith('failed')) continue;
       const p99 = millis(worstP99(slices));
