@@ -47,11 +47,13 @@ await packPrograms(['keel', 'keel/kube-controllers'], {
 await packLaunchers(['keel', 'keelctl', 'keelutl']);
 // Found beside the code that names it, and loaded by pods.
 copyFileSync(join(dist, 'kube', 'node', 'process', 'network', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
-// Likewise; it is the program of a thread.
-await pack(
-  { input: { 'yaml-worker': join(dist, 'kube', 'apiserver', 'http', 'yaml-worker.js') }, external: isPackage },
-  { ...small, dir: join(cli, 'packed'), format: 'esm', entryFileNames: '[name].js' },
-);
+// Likewise; they are the programs of a thread and of a process.
+for (const program of ['kube/apiserver/http/yaml-worker.js', 'cli/keelctl/child/watchdog.js']) {
+  await pack(
+    { input: join(dist, program), external: isPackage },
+    { ...small, dir: join(cli, 'packed'), format: 'esm', entryFileNames: '[name].js' },
+  );
+}
 
 await bundlePage(dist);
 finishDeclarations(dist, ['.', 'client', 'kube/kit', 'sim', 'testing']);

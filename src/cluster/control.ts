@@ -21,6 +21,8 @@ export interface ControlRequest {
   /** The member at the other end of a cut link. The fields after this one are the commands' flags. */
   readonly peer?: string | undefined;
   readonly json?: boolean;
+  /** How long `status` waits for a member's report. */
+  readonly answerMs?: number;
   readonly oneWay?: boolean;
   readonly byMs?: number | undefined;
   readonly disk?: boolean;

@@ -176,7 +176,7 @@ export class Supervisor {
 
   async #control(request: ControlRequest): Promise<string> {
     if (request.command === 'status') {
-      const { status } = await this.#members.view();
+      const { status } = await this.#members.view(request.answerMs);
       return request.json ? JSON.stringify(status, null, 2) : statusLine(status);
     }
     if (request.command === 'stop' && request.member === undefined) {

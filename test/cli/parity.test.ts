@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoreKind } from '../support/programs/binaries.js';
 import type { CtlResult } from '../support/programs/ctl.js';
-import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/programs/ctl.js';
+import { runEtcdctl, runKeelctl, runKeelctlProgram, withoutOwnCommands } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { describeNewestEtcd, storesNamed } from '../support/servers/stores.js';
 import { untilPasses } from '../support/time/until.js';
@@ -55,7 +55,7 @@ describeNewestEtcd(`etcdctl and keelctl on ${kinds}`, () => {
 
   afterAll(async () => {
     await Promise.all(seats.map((seat) => seat.cluster.dispose()));
-    // A snapshot that was to take the folder's own place leaves its part beside it.
+    // etcdctl's snapshot that was to take the folder's own place leaves its part beside it.
     for (const { folder } of seats) {
       for (const path of [folder, `${folder}.part`]) rmSync(path, { recursive: true, force: true });
     }
@@ -85,7 +85,9 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
   const words = split(line.args).map((w) => w.replace(/\{(\w)\}/g, (_, name: string) => values[name]!));
   // Completion commands take the whole command line, so no flag is added.
   const args = words[0]?.startsWith('__') ? words : ['--endpoints', endpoint, ...words];
-  const result = await (seat.program === 'etcdctl' ? runEtcdctl : runKeelctl)({
+  // A shell under `lock` or `watch` writes to the streams of keelctl's process.
+  const keelctl = words.includes('sh') ? runKeelctlProgram : runKeelctl;
+  const result = await (seat.program === 'etcdctl' ? runEtcdctl : keelctl)({
     args,
     ...(line.stdin === undefined ? {} : { stdin: line.stdin }),
     ...(line.env === undefined ? {} : { env: line.env }),

@@ -29,6 +29,8 @@ export interface Command {
   readonly hidesFlags?: boolean;
   /** Whether `run` asks for the password itself, because standard input or output carries its data. */
   readonly asksPassword?: boolean;
+  /** Whether it and its subcommands act on the members at the endpoints, and not on their cluster. */
+  readonly addressesMember?: boolean;
   /** The index of the argument that names a program which this command runs. */
   readonly programAt?: number;
   readonly commands?: readonly Command[];

@@ -17,6 +17,7 @@ export async function candidatesFromStore(path: Path, flags: Flags, word: string
   if (context.needsPassword) return [];
   const ask = async (): Promise<Candidates> => {
     await context.discover();
+    await context.findLocalCluster(path);
     return leafOf(path).candidates!(context, word);
   };
   const late = new Promise<Candidates>((resolve) => setTimeout(resolve, PATIENCE_MS, []));

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { findSrvUrls } from '../../base/dns/srv.js';
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
@@ -9,6 +10,7 @@ import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Io } from '../../tools/terminal/io.js';
 import { askPassword } from '../../tools/terminal/password.js';
 import type { Flags } from './flags.js';
+import { LOCAL_CLUSTER_FILE } from './globals.js';
 import { Printer } from './printers/printer.js';
 
 /** Flags, input and output, client and printer of a command. */
@@ -24,6 +26,7 @@ export class Context {
   #client: KeelClient | null = null;
   #printer: Printer | null = null;
   #discovered: string[] = [];
+  #isLocalCluster = false;
 
   constructor(flags: Flags, io: Io, dash: number, rawArgs: readonly string[]) {
     this.flags = flags;
@@ -49,6 +52,19 @@ export class Context {
     if (this.#discovered.length === 0 && !flags.changed('endpoints')) {
       throw new Fail(Exit.BAD_CONNECTION, `--insecure-discovery=false: ${domain} lists no endpoint with TLS`);
     }
+  }
+
+  /** If no endpoint is given, and the default one belongs to the working directory's local cluster, uses all members that run. */
+  async findLocalCluster(path: readonly { readonly addressesMember?: boolean }[]): Promise<void> {
+    const { flags } = this;
+    // With --cluster, the endpoints only list the members.
+    const addressesMember =
+      path.some((command) => command.addressesMember) && !(flags.changed('cluster') && flags.bool('cluster'));
+    if (addressesMember || flags.changed('endpoints') || this.#discovered.length > 0) return;
+    if (!existsSync(LOCAL_CLUSTER_FILE)) return;
+    const { localEndpoints } = await import('../../cluster/local-endpoints.js');
+    this.#discovered = await localEndpoints(LOCAL_CLUSTER_FILE, this.endpoints[0]!);
+    this.#isLocalCluster = this.#discovered.length > 0;
   }
 
   get timeoutMs(): number {
@@ -106,6 +122,7 @@ export class Context {
     }
     return {
       endpoints,
+      ...(this.#isLocalCluster && { balance: 'pinned' }),
       dialTimeoutMs: Math.max(0, flags.duration('dial-timeout')),
       requestTimeoutMs: Math.max(0, this.timeoutMs),
       // grpc-go raises shorter intervals to 10 s.

@@ -2,6 +2,9 @@ import { redactedVariable } from '../../base/util/text/redact.js';
 import type { FlagSpec, Flags } from './flags.js';
 import { flag, WRITE_OUT } from './flags.js';
 
+/** The file of `keel cluster` in the working directory. */
+export const LOCAL_CLUSTER_FILE = 'cluster.config.json';
+
 /** Flags of all commands. */
 export const GLOBAL_FLAGS: readonly FlagSpec[] = [
   flag('endpoints', 'strings', '127.0.0.1:2379', 'gRPC endpoints'),

@@ -1,6 +1,6 @@
 /** `keel bench`: throughput and latency of reads and writes. */
 
-import { writeFileSync } from 'node:fs';
+import { writeDurably } from '../../base/util/files/durable-file.js';
 import { caveatsOf } from '../../tools/bench/results/baseline.js';
 import { reportOf } from '../../tools/bench/results/report.js';
 import type { Result } from '../../tools/bench/results/result.js';
@@ -59,7 +59,7 @@ function print(
   const tables = tablesOf(work, result, baseline);
   if (report !== undefined) {
     try {
-      writeFileSync(report, reportOf(work, result, baseline, options.etcd));
+      writeDurably(report, reportOf(work, result, baseline, options.etcd), { mode: 0o666, followsLink: true });
       tell(`The report is in ${report}`);
     } catch (err) {
       errors.push(`--report ${report}: ${(err as Error).message}`);

@@ -174,6 +174,7 @@ export const CHECK: Command = {
   name: 'check',
   use: 'check <subcommand>',
   short: 'commands for checking properties of the etcd cluster',
+  addressesMember: true,
   commands: [
     {
       name: 'datascale',

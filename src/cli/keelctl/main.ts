@@ -41,6 +41,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   try {
     if (!OFFLINE.includes(path[1]?.name ?? '')) {
       await context.discover();
+      await context.findLocalCluster(path);
       if (!leaf.asksPassword) await context.askCredentials();
     }
     await leaf.run(context, parsed.args);

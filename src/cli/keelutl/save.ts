@@ -1,7 +1,4 @@
-import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { Sha256 } from '../../base/util/bytes/sha.js';
-import { renameDurably } from '../../base/util/files/durable-file.js';
-import { causeOf, withFile } from '../../base/util/files/system-error.js';
 import { openPinSnapshot } from '../../store/embed/offline.js';
 import type { SnapshotFile } from '../../store/server/index.js';
 import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
@@ -9,6 +6,7 @@ import { done, withEnv } from '../../tools/offline/env.js';
 import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
 import { formatBytes } from '../../tools/terminal/format-bytes.js';
 import { Progress } from '../../tools/terminal/progress.js';
+import { exitOnInterrupt, saveFile } from '../../tools/terminal/save-file.js';
 import type { Context } from '../common/context.js';
 import { log } from './log.js';
 import { withReadOnlyStore } from './read-store.js';
@@ -21,6 +19,7 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
   const dataDir = flags.string('data-dir');
   if (dataDir === '') throw badArgs('--data-dir is required; for a running member, use `keelctl snapshot save`');
   const path = args[0]!;
+  exitOnInterrupt(io, () => `interrupted; ${path} was not written`);
   await withEnv(async (env) => {
     const save = async (store: ReadOnlyStore): Promise<void> => {
       const file = await done<SnapshotFile>((cb) =>
@@ -47,16 +46,8 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
 /** Codes of errors that --skip-damaged does not get past. */
 const NOT_DAMAGE: ReadonlySet<unknown> = new Set(['ERR_LOCKED', 'ERR_FORMAT', 'EACCES', 'ENOSPC', 'EDQUOT', 'EISDIR']);
 
-/** Writes to <file>.part, and renames it when it is complete and synced. */
-export async function writeSnapshotFile(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
-  const part = `${path}.part`;
-  let fd: number;
-  try {
-    fd = openSync(part, 'w', 0o600);
-  } catch (err) {
-    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${causeOf(err)})`);
-  }
-  try {
+export function writeSnapshotFile(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
+  return saveFile(path, async (write) => {
     const hash = new Sha256();
     for (let size = 0; ; ) {
       progress.show('Saving', size, file.size, formatBytes);
@@ -64,20 +55,10 @@ export async function writeSnapshotFile(path: string, file: SnapshotFile, progre
       if (pages === null) break;
       for (const page of pages) {
         hash.update(page);
-        writeAll(fd, page);
+        write(page);
         size += page.length;
       }
     }
-    writeAll(fd, hash.digest());
-    fsyncSync(fd);
-    closeSync(fd);
-  } catch (err) {
-    unlinkSync(part);
-    throw withFile(err, part);
-  }
-  renameDurably(part, path);
-}
-
-function writeAll(fd: number, bytes: Buffer): void {
-  for (let rest = bytes; rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
+    write(hash.digest());
+  });
 }

@@ -1,6 +1,7 @@
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writeDurably } from '../../base/util/files/durable-file.js';
 import type { Step } from './explain.js';
 import { callText, seconds, stepsTo } from './explain.js';
 import { SCRIPT, STYLE } from './picture-assets.js';
@@ -44,7 +45,7 @@ export function writePicture(
   report: Report,
   file = join(mkdtempSync(join(tmpdir(), 'keel-sim-')), 'run.html'),
 ): string {
-  writeFileSync(file, pictureOf(report));
+  writeDurably(file, pictureOf(report), { mode: 0o666, followsLink: true });
   return file;
 }
 

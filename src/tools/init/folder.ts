@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, posix, resolve } from 'node:path';
 import { lockFile } from '../../base/env/disk/file-lock.js';
 import { makeFolderDurably, renameDurably, writeDurably } from '../../base/util/files/durable-file.js';
+import { PART_NAME } from '../../base/util/files/part-names.js';
 import { readText } from '../../base/util/files/text-file.js';
 import { InitError } from './init-error.js';
 import { hasControlCharacter } from './names.js';
@@ -12,8 +13,6 @@ export const CLUSTER_FILE = `${OPERATOR}/cluster.json`;
 const LOCK_FILE = `${OPERATOR}/lock`;
 /** Prefix of the operator's folder while the first run writes it. */
 const UNFINISHED = '.keel-init-';
-/** What `writeDurably` leaves if its process is killed. */
-const TEMPORARY_FILE = /\.\d+\.new$/;
 const USER_PREFIX = 'user-';
 const MEMBER_PREFIX = 'member-';
 
@@ -114,7 +113,7 @@ export class Folder {
     for (const [path, { content, mode }] of this.#changes) {
       const dir = dirname(this.pathOf(path));
       makeFolderDurably(dir);
-      this.#removeLeftovers(dir, (entry) => TEMPORARY_FILE.test(entry));
+      this.#removeLeftovers(dir, (entry) => PART_NAME.test(entry));
       writeDurably(this.pathOf(path), content, { mode });
     }
     this.#changes.clear();

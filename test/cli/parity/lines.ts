@@ -21,6 +21,9 @@ export interface Line {
   until?: { prefix: string; has: string };
 }
 
+/** etcdctl names its temporary file instead. */
+const unsaved = (why: string): CtlResult => ({ code: 5, out: '', err: `Error: cannot write ${why}\n` });
+
 /** Unlike etcdctl, keelctl fails for a mistyped subcommand, so that a script stops. */
 const noSuch = (family: string, word: string): CtlResult => {
   const text = `Error: unknown command "${word}" for "keelctl ${family}"\n`;
@@ -292,7 +295,7 @@ export const LINES: readonly Line[] = [
   { args: 'move-leader 1' },
   { args: 'snapshot save' },
   { args: 'snapshot save a b' },
-  { args: 'snapshot save /nonexistent/file' },
+  { args: 'snapshot save /nonexistent/file', ours: unsaved('/nonexistent/file: no such file or directory') },
 
   { args: 'get a', env: { ETCDCTL_WRITE_OUT: 'json' } },
   { args: 'get a', env: { ETCDCTL_HEX: 'true' } },
@@ -336,8 +339,8 @@ export const LINES: readonly Line[] = [
   { args: 'get n/ --prefix' },
   { args: 'lock t -w table true' },
   { args: 'lock t -w table' },
-  // The failed command leaves its key, whose expiry would change the revision during some later line.
-  { args: 'del t/ --prefix' },
+  // etcdctl leaves the failed command's key, whose expiry would change the revision during some later line. keelctl releases it.
+  { args: 'del t/ --prefix', hide: /[01]/ },
 
   { args: 'elect' },
   { args: 'elect a b c' },
@@ -374,7 +377,7 @@ export const LINES: readonly Line[] = [
 
   { args: 'snapshot save {D}/snap' },
   { args: 'snapshot save {D}/snap -w json' },
-  { args: 'snapshot save {D}' },
+  { args: 'snapshot save {D}', ours: unsaved('{D}: {D} is not a regular file') },
 
   { args: 'completion', hide: OWN_FLAG },
   { args: 'completion nope', hide: OWN_FLAG },

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { PART_NAME } from '../../../src/base/util/files/part-names.js';
 import { Cluster } from '../../support/servers/cluster.js';
 import { until } from '../../support/time/until.js';
 import { HUGE_BYTES, LARGE_BYTES, metric, put, request } from './requests.js';
@@ -28,7 +29,8 @@ async function ignoredFailures(
   for (const [i, path] of paths.entries()) {
     const run = `${name}-${i}`;
     rmSync(target, { recursive: true, force: true });
-    disks.fail(run, path, synced.filter((it) => it === path).length);
+    // The part of a saved file has another name in each run.
+    disks.fail(run, path.replace(PART_NAME, '.*.part'), synced.filter((it) => it === path).length);
     const result = await disks.run(run, command(target));
     expect(disks.has(run, 'failed'), `the sync of ${path} has failed`).toBe(true);
     if (result.code === 0) ignored.push(path);

@@ -65,6 +65,6 @@ describe('a code that Node knows only by its number', { ...needs('cc'), ...needs
       file,
     ];
     const { err } = await runProgram(process.execPath, { args, env: failing('fsync', 'EDQUOT') });
-    expect(err).toContain(`EDQUOT: disk quota exceeded, fsync '${file}.part'`);
+    expect(err).toContain(`cannot write ${file}: disk quota exceeded`);
   });
 });

@@ -54,9 +54,9 @@ export const SYNC_BUGS: readonly GateBug[] = [
   {
     name: 'saved-snapshot-not-synced',
     effect: 'A power cut leaves an empty file where keelctl has reported a snapshot.',
-    file: 'src/cli/keelctl/cluster/maintenance.ts',
-    from: '    fsyncSync(fd);',
-    to: '    if (size === 0) fsyncSync(fd);',
+    file: 'src/base/util/files/durable-file.ts',
+    from: '    onFile(this.#part, () => fs.fsyncSync(this.#fd));\n',
+    to: '',
     test: ORDER,
     title: 'save a snapshot, and keelutl restores it',
   },

@@ -2,11 +2,12 @@ import { parseDurationMs } from '../../../base/go/duration.js';
 import { didYouMean } from '../../../base/util/text/did-you-mean.js';
 import type { FlagSpec } from '../../common/flags.js';
 import { FlagError, takesNext } from '../../common/flags.js';
+import { LOCAL_CLUSTER_FILE } from '../../common/globals.js';
 import { boolFlag, flagsHelp, formatFlag, parseFlags, textFlag, wantsJson } from '../../common/keel-flags.js';
 
 /** Simulated nodes of the API beside the cluster, so that a first deployment runs. */
 export const KUBE_NODES = 3;
-export const DEFAULT_FILE = 'cluster.config.json';
+export const DEFAULT_FILE = LOCAL_CLUSTER_FILE;
 const MEMBERS_MAX = 9;
 
 /** Each command's arguments, of which those in brackets are optional, and what it does. */

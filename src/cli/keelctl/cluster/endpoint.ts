@@ -119,6 +119,7 @@ export const ENDPOINT: Command = {
   name: 'endpoint',
   use: 'endpoint <subcommand>',
   short: 'Endpoint related commands',
+  addressesMember: true,
   persistent: [CLUSTER],
   commands: [
     {
@@ -152,6 +153,7 @@ export const DEFRAG: Command = {
   name: 'defrag',
   use: 'defrag',
   short: 'Defragments the storage of the etcd members with given endpoints',
+  addressesMember: true,
   flags: [CLUSTER],
   run: runDefrag,
 };

@@ -1,12 +1,10 @@
-import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { formatDurationMs } from '../../../base/go/duration.js';
-import { renameDurably } from '../../../base/util/files/durable-file.js';
-import { causeOf, withFile } from '../../../base/util/files/system-error.js';
 import { setLongTimeout } from '../../../base/util/time/timeout.js';
 import * as wire from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { formatBytes } from '../../../tools/terminal/format-bytes.js';
 import { Progress } from '../../../tools/terminal/progress.js';
+import type { Write } from '../../../tools/terminal/save-file.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { errorText, orFail } from '../../common/context.js';
@@ -81,15 +79,26 @@ export const MOVE_LEADER: Command = {
   run: runMoveLeader,
 };
 
-/** Writes to <file>.part, and renames it when it is complete and synced. */
 async function runSnapshotSave(context: Context, args: string[]): Promise<void> {
   if (args.length !== 1) throw badArgs('snapshot save expects one argument <filename>');
   const path = args[0]!;
   const endpoint = await snapshotSource(context);
-  const part = `${path}.part`;
-  const fd = open(part);
+  // A wrong flag keeps its own exit status.
+  void context.client;
+  // Other commands start faster without this code.
+  const { exitOnInterrupt, saveFile } = await import('../../../tools/terminal/save-file.js');
+  exitOnInterrupt(context.io, () => `interrupted; ${path} was not written`);
+  const version = await saveFile(path, (write) => fetchSnapshot(context, endpoint, write)).catch((err: unknown) => {
+    throw new Fail(Exit.INTERRUPTED, errorText(err));
+  });
+  logLine(context)('saved', { path });
+  context.io.out(`Snapshot saved at ${path}\n`);
+  if (version !== '') context.io.out(`Server version ${version}\n`);
+}
+
+/** @returns the server's version */
+async function fetchSnapshot(context: Context, endpoint: string, write: Write): Promise<string> {
   const log = logLine(context);
-  log('created temporary db file', { path: part });
   const start = performance.now();
   const timeout = new AbortController();
   const timer = context.flags.changed('command-timeout')
@@ -102,32 +111,21 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
     const stream = context.client.maintenance.snapshot(endpoint, { signal: timeout.signal });
     log('fetching snapshot', { endpoint });
     for await (const chunk of stream) {
-      for (let rest = chunk.blob; rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
+      write(chunk.blob);
       size += chunk.blob.length;
       progress.show('Saving', size, size + chunk.remainingBytes, formatBytes);
       version = chunk.version === '' ? version : chunk.version;
     }
     if (size % 512 !== 32) throw new Fail(Exit.INTERRUPTED, `sha256 checksum not found [bytes: ${size}]`);
-    fsyncSync(fd);
   } catch (err) {
-    closeSync(fd);
-    unlinkSync(part);
-    if (err instanceof Fail) throw err;
-    throw new Fail(
-      Exit.INTERRUPTED,
-      timeout.signal.aborted ? 'context deadline exceeded' : errorText(withFile(err, part)),
-    );
+    throw timeout.signal.aborted ? new Fail(Exit.INTERRUPTED, 'context deadline exceeded') : err;
   } finally {
     clearTimeout(timer);
     progress.clear();
   }
-  closeSync(fd);
   const took = formatDurationMs(performance.now() - start);
   log('fetched snapshot', { endpoint, size: formatBytes(size), took });
-  rename(part, path);
-  log('saved', { path });
-  context.io.out(`Snapshot saved at ${path}\n`);
-  if (version !== '') context.io.out(`Server version ${version}\n`);
+  return version;
 }
 
 /**
@@ -156,25 +154,6 @@ async function snapshotSource(context: Context): Promise<string> {
   throw failure === undefined ? refusal : new Fail(Exit.INTERRUPTED, errorText(failure.reason));
 }
 
-function rename(part: string, path: string): void {
-  try {
-    renameDurably(part, path);
-  } catch (err) {
-    const code = (err as NodeJS.ErrnoException).code;
-    // Go checks for a folder before it calls the system, and reports another error.
-    const why = code === 'EISDIR' ? 'file exists' : causeOf(err);
-    throw new Fail(Exit.INTERRUPTED, `could not rename ${part} to ${path} (rename ${part} ${path}: ${why})`);
-  }
-}
-
-function open(part: string): number {
-  try {
-    return openSync(part, 'w', 0o600);
-  } catch (err) {
-    throw new Fail(Exit.INTERRUPTED, `could not open ${part} (open ${part}: ${causeOf(err)})`);
-  }
-}
-
 function logLine(context: Context): (msg: string, fields: Record<string, string>) => void {
   return (msg, fields) =>
     context.io.err(
@@ -186,6 +165,7 @@ export const SNAPSHOT: Command = {
   name: 'snapshot',
   use: 'snapshot <subcommand>',
   short: 'Manages etcd node snapshots',
+  addressesMember: true,
   commands: [
     {
       name: 'save',

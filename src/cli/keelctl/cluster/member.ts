@@ -8,6 +8,7 @@ import { orFail } from '../../common/context.js';
 import { flag } from '../../common/flags.js';
 import type { Output } from '../../common/printers/output.js';
 import { memberId } from '../../common/printers/output.js';
+import { lazy } from '../lazy.js';
 import { call } from '../rpc.js';
 import { findMemberId, memberCandidates } from './member-names.js';
 
@@ -179,6 +180,14 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
       long: 'Promotes a non-voting learner member to a voting one in the cluster.',
       candidates: memberCandidates,
       run: runPromote,
+    },
+    {
+      name: 'versions',
+      use: 'versions',
+      short: 'Shows the version of Keel that each member runs',
+      long: 'Asks each member at its client URLs, and needs no quorum. Fails if a member that has started does not respond.',
+      isOwn: true,
+      run: lazy(async () => (await import('./member-versions.js')).runMemberVersions),
     },
   ],
 };

@@ -3,11 +3,11 @@
 import type { KeyRange } from '../../../tools/keys/ranges.js';
 import { Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';
+import { exitOnInterrupt } from '../../../tools/terminal/save-file.js';
 import type { Entry, Listing, Query } from '../../../tools/undo/listing.js';
 import { KINDS, listCluster, listFile } from '../../../tools/undo/listing.js';
 import type { Selection } from '../../../tools/undo/selection.js';
 import { compacted, mustHaveReached } from '../../../tools/undo/sources/live.js';
-import { exitOnInterrupt } from '../../../tools/undo/sources/work-folder.js';
 import type { Context } from '../../common/context.js';
 import { shownName } from '../../common/printers/columns.js';
 import { revisionFlag, selectionOf, wantsJson } from './arguments.js';

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { quote } from '../../../base/go/quote.js';
 import * as wire from '../../../base/wire/index.js';
 import type { Watch, WatchBatch, WatchOptions } from '../../../client/index.js';
@@ -8,6 +7,7 @@ import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { statusText } from '../../common/context.js';
 import { FlagError, Flags, flag, HelpRequested } from '../../common/flags.js';
+import { startChild } from '../child/start.js';
 import { keyCandidates } from '../lazy.js';
 import { call } from '../rpc.js';
 import { WATCH as OUTPUT } from './output.js';
@@ -121,19 +121,9 @@ async function runExec(
     ETCD_WATCH_KEY: quote(Buffer.from(event.kv?.key ?? '', 'latin1')),
     ETCD_WATCH_VALUE: quote(event.kv?.value ?? ''),
   };
-  const problem = await new Promise<string | null>((resolve) => {
-    const child = spawn(command[0]!, command.slice(1), { stdio: ['ignore', 'pipe', 'pipe'], env });
-    child.stdout.on('data', (chunk: Buffer) => context.io.out(chunk));
-    child.stderr.on('data', (chunk: Buffer) => context.io.err(chunk.toString('utf8')));
-    child.once('error', (err: NodeJS.ErrnoException) =>
-      resolve(err.code === 'ENOENT' ? `exec: ${quote(command[0]!)}: executable file not found in $PATH` : err.message),
-    );
-    child.once('close', (code, signal) =>
-      resolve(code === 0 ? null : signal ? `signal: ${signal}` : `exit status ${code}`),
-    );
-  });
+  const problem = await startChild(command, env).ended;
   if (problem === null) return;
-  context.io.err(`command [${command.map((c) => quote(c)).join(' ')}] error (${problem})\n`);
+  context.io.err(`command [${command.map((c) => quote(c)).join(' ')}] error (${problem.text})\n`);
   throw new Fail(Exit.ERROR, null);
 }
 

@@ -1,5 +1,5 @@
 import * as wire from '../../../base/wire/index.js';
-import { Election, Session } from '../../../client/index.js';
+import { Session } from '../../../client/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
@@ -8,6 +8,7 @@ import type { Interruption } from '../interruption.js';
 import { interruption } from '../interruption.js';
 import { RANGE } from '../kv/output.js';
 import { call } from '../rpc.js';
+import { holdUntilInterrupted, TTL_DEFAULT } from './hold.js';
 
 /** Campaigns until interrupted, or prints the leaders with -l. */
 export async function runElect(context: Context, args: string[]): Promise<void> {
@@ -22,23 +23,7 @@ export async function runElect(context: Context, args: string[]): Promise<void> 
     return observe(context, name);
   }
   if (listen) throw badArgs('proposal given but -l is set');
-  return campaign(context, name, proposal);
-}
-
-async function campaign(context: Context, name: string, proposal: string): Promise<void> {
-  const session = await orFail(Session.open(context.client));
-  const election = new Election(session, name);
-  const interrupted = interruption(context.io);
-  await orFail(election.campaign(proposal, { signal: interrupted.signal }).catch(interrupted.rethrow));
-  const key = sessionKey(name, session.lease);
-  context.printer.print(RANGE, await orFail(call(context, wire.KV.Range, { key }, 'read')));
-  const lost = await Promise.race([session.lost, interrupted.done]);
-  if (lost !== undefined) throw new Fail(Exit.ERROR, 'elect: session expired');
-  await orFail(election.resign());
-}
-
-function sessionKey(name: string, lease: bigint): string {
-  return `${keyOf(name)}/${lease.toString(16)}`;
+  return holdUntilInterrupted(context, { name, value: proposal, ttl: TTL_DEFAULT, lostText: 'elect: session expired' });
 }
 
 /**

@@ -8,8 +8,7 @@ import { hasCode } from '../../../tools/keys/retry.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';
 import { keyOf } from '../../../tools/terminal/raw-text.js';
-import { withOutputFile } from '../../../tools/transfer/output-file.js';
-import { exitOnInterrupt } from '../../../tools/undo/sources/work-folder.js';
+import { exitOnInterrupt, saveFile } from '../../../tools/terminal/save-file.js';
 import type { Context } from '../../common/context.js';
 import { terminalSafeJson } from '../../common/printers/json.js';
 import { revisionFlag, wantsJson } from '../history/arguments.js';
@@ -31,7 +30,7 @@ export async function runExport(context: Context, args: string[]): Promise<void>
     writeKeys(context, new KeyReader(client), rangeOfPrefix(keyOf(args[0]!)), write);
   try {
     if (path !== '-') exitOnInterrupt(io, () => `interrupted; ${path} was not written`);
-    io.err(await (path === '-' ? fill(io.out) : withOutputFile(path, fill)));
+    io.err(await (path === '-' ? fill(io.out) : saveFile(path, fill, { followsLink: true })));
   } catch (err) {
     if (!hasCode(err, 'ERR_COMPACTED')) throw err;
     throw new Fail(

@@ -2,6 +2,7 @@ import { accessSync, constants, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { makeFolderDurably } from '../../../base/util/files/durable-file.js';
+import { isRunning } from '../../../base/util/files/part-names.js';
 import { causeOf } from '../../../base/util/files/system-error.js';
 import { Exit, Fail } from '../../terminal/fail.js';
 import type { Io } from '../../terminal/io.js';
@@ -50,22 +51,6 @@ export async function withWorkFolder(io: Io, work: (dir: string) => Promise<void
   }
 }
 
-/** Turns a signal into an exit, at which the work folders are removed. */
-export function exitOnInterrupt(io: Io, message: () => string): void {
-  io.onInterrupt?.(() => {
-    io.err(`\nError: ${message()}\n`);
-    process.exit(Exit.INTERRUPTED);
-  });
-}
-
 function removeFolder(dir: string): void {
   rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (err) {
-    return (err as NodeJS.ErrnoException).code !== 'ESRCH';
-  }
 }

@@ -412,7 +412,7 @@ describe('a later run', () => {
     expect(fs.readdirSync(dir).sort()).toEqual(['member-a', 'operator', 'user-shop']);
     const paths = Object.keys(files()).sort();
     for (const path of paths.filter((one) => !one.startsWith('operator/'))) {
-      fs.renameSync(join(dir, path), join(dir, `${path}.123.new`));
+      fs.renameSync(join(dir, path), join(dir, `${path}.0123abcd-123-0123abcd.part`));
       await run(...args);
       expect(Object.keys(files()).sort()).toEqual(paths);
       for (const name of ['member-a/server', 'member-a/peer', 'user-shop/client'])
