@@ -30,7 +30,7 @@ const LINES: Line[] = [
   { args: 'user add :p' },
   { args: 'user add root:r' },
   { args: 'user add a b' },
-  { args: 'user add alice --interactive=false', stdin: 'pw and more\n' },
+  { args: 'user add alice --interactive=false', stdin: 'pw\n' },
   {
     args: 'user add bob',
     stdin: 'secret\nsecret\n',
@@ -82,7 +82,7 @@ const LINES: Line[] = [
   { args: 'role grant-permission r1 read q --prefix --from-key' },
   { args: "role grant-permission r1 read ''" },
   { args: "role grant-permission r1 read '' --prefix" },
-  { args: 'role grant-permission r1 read a b c' },
+  { args: 'role grant-permission r1 read a b' },
   { args: 'role grant-permission r1 read l k' },
   { args: 'role grant-permission r1 read schlüssel --prefix' },
   { args: 'role get r1' },

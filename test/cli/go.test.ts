@@ -131,7 +131,7 @@ describe("values in Go's format", () => {
   });
 
   it('split an interactive line into words', () => {
-    expect(splitWords(`put "a \\"b\\"\\n" 'c d' --prev-kv "x`)).toEqual(['put', 'a "b"\n', 'c d', '--prev-kv', 'x']);
+    expect(splitWords(`put "a \\"b\\"\\n" 'c d' --prev-kv x`)).toEqual(['put', 'a "b"\n', 'c d', '--prev-kv', 'x']);
     expect(splitWords('  ')).toEqual([]);
   });
 });

@@ -97,7 +97,8 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
   if (line.capture) captured[line.capture.name] = line.capture.from.exec(result.out)?.[1] ?? '';
   const masked = mask(result, cluster, captured);
   const hide = (text: string): string => {
-    const named = text.replaceAll(folder, '{D}');
+    // keelctl's own flags may widen the first column of a usage.
+    const named = text.replaceAll(folder, '{D}').replace(/^( +(?:-\w, )?--\S+(?: \w+)?) {2,}/gm, '$1  ');
     return line.hide === undefined ? named : named.replace(line.hide, 'HIDDEN');
   };
   // etcdctl's make-mirror says nothing of keys that only the destination has.

@@ -57,15 +57,16 @@ function hex2(byte: number): string {
   return byte.toString(16).padStart(2, '0');
 }
 
-/** Reads a Go string literal in double quotes or backquotes. @returns undefined if it is invalid */
-export function unquote(text: string): Buffer | undefined {
+/** Reads a Go string literal in double quotes or backquotes, and keeps bytes that are not UTF-8. @returns undefined if it is invalid */
+export function unquote(source: Buffer | string): Buffer | undefined {
+  const text = (typeof source === 'string' ? Buffer.from(source, 'utf8') : source).toString('latin1');
   if (text.length < 2 || text[0] !== text[text.length - 1]) return undefined;
   const inner = text.slice(1, -1);
-  if (text[0] === '`') return inner.includes('`') ? undefined : Buffer.from(inner, 'utf8');
+  if (text[0] === '`') return inner.includes('`') ? undefined : Buffer.from(inner, 'latin1');
   if (text[0] !== '"') return undefined;
   const parts: Buffer[] = [];
   const literal =
-    /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-3][0-7]{2})|([abfnrtv\\"']))|[^\\"\n]+/gy;
+    /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-3][0-7]{2})|([abfnrtv\\"]))|[^\\"\n]+/gy;
   let at = 0;
   while (at < inner.length) {
     literal.lastIndex = at;
@@ -80,7 +81,7 @@ export function unquote(text: string): Buffer | undefined {
       if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) return undefined;
       parts.push(Buffer.from(String.fromCodePoint(point), 'utf8'));
     } else if (simple !== undefined) parts.push(Buffer.from(UNESCAPES[simple]!));
-    else parts.push(Buffer.from(whole, 'utf8'));
+    else parts.push(Buffer.from(whole, 'latin1'));
   }
   return Buffer.concat(parts);
 }
@@ -95,7 +96,6 @@ const UNESCAPES: Readonly<Record<string, string>> = {
   v: '\v',
   '\\': '\\',
   '"': '"',
-  "'": "'",
 };
 
 /** Quotes a text that has one character for each byte, such as a header's value. */

@@ -1,4 +1,5 @@
 import { similarNames } from '../../base/util/text/did-you-mean.js';
+import type { ArgumentRule } from './arguments.js';
 import type { Context } from './context.js';
 import type { FlagSpec } from './flags.js';
 import { takesNext } from './flags.js';
@@ -22,6 +23,8 @@ export interface Command {
   /** The name that other tools give this command. A user who types it gets this one as a suggestion. */
   readonly suggestFor?: string;
   readonly long?: string;
+  /** The arguments that `run` accepts. By default, it accepts none. */
+  readonly args?: ArgumentRule;
   readonly flags?: readonly FlagSpec[];
   /** Flags of this command and all its subcommands. */
   readonly persistent?: readonly FlagSpec[];

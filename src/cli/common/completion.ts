@@ -1,4 +1,5 @@
 import { quote } from '../../base/go/quote.js';
+import { ONE_ARGUMENT } from './arguments.js';
 import type { Command } from './command.js';
 import { FlagError, flag } from './flags.js';
 
@@ -16,10 +17,10 @@ export function completionOf(program: string): Command {
   zsh          source <(${program} completion zsh)     # after compinit
   fish         ${program} completion fish | source
   PowerShell   ${program} completion powershell | Out-String | Invoke-Expression`,
+    args: ONE_ARGUMENT,
     choices: SHELLS,
     flags: [flag('no-descriptions', 'bool', 'false', 'disable completion descriptions')],
     async run({ flags, io }, args) {
-      if (args.length !== 1) throw new FlagError(`accepts 1 arg(s), received ${args.length}`);
       const [shell] = args as [string];
       if (!SHELLS.includes(shell)) throw new FlagError(`invalid argument ${quote(shell)} for "${program} completion"`);
       const { SCRIPTS } = await import('./completion-scripts.js');

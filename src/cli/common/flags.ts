@@ -2,6 +2,7 @@ import { parseDurationMs } from '../../base/go/duration.js';
 import { quote } from '../../base/go/quote.js';
 import { parseBool, parseInteger } from '../../base/go/strconv.js';
 import { didYouMean } from '../../base/util/text/did-you-mean.js';
+import { isUtf8 } from '../../tools/terminal/raw-text.js';
 
 /** Both kinds of list grow when their flag is repeated. Only `strings` splits a value at its commas. */
 export type FlagType = 'bool' | 'string' | 'int' | 'uint' | 'duration' | 'strings' | 'stringArray';
@@ -18,10 +19,17 @@ export interface FlagSpec {
   readonly valueName?: string;
   /** Values that a shell offers. */
   readonly choices?: readonly string[];
+  /** Whether the value may be any bytes. Other values must be UTF-8. */
+  readonly isKey?: boolean;
 }
 
 export function flag(name: string, type: FlagType, value: string, usage: string, short?: string): FlagSpec {
   return short === undefined ? { name, type, value, usage } : { name, short, type, value, usage };
+}
+
+/** A flag whose value is a key or a prefix. */
+export function keyFlag(name: string, value: string, usage: string): FlagSpec {
+  return { ...flag(name, 'string', value, usage), isKey: true };
 }
 
 export const WRITE_OUT: FlagSpec = {
@@ -225,6 +233,7 @@ function quoteRune(letter: string): string {
 }
 
 function convert(spec: FlagSpec, text: string): Value | FlagError {
+  if (!spec.isKey && !isUtf8(text)) return new FlagError('the value is not UTF-8');
   switch (spec.type) {
     case 'string':
       return text;
@@ -251,7 +260,8 @@ function convert(spec: FlagSpec, text: string): Value | FlagError {
   }
 }
 
-function saturate(value: bigint): number {
+/** Limits a value to the safe integers. */
+export function saturate(value: bigint): number {
   const max = BigInt(Number.MAX_SAFE_INTEGER);
   if (value > max) return Number.MAX_SAFE_INTEGER;
   return value < -max ? Number.MIN_SAFE_INTEGER : Number(value);

@@ -1,7 +1,8 @@
 import { TOP_SORTS } from '../../base/wire/index.js';
+import { between, exactly } from '../common/arguments.js';
 import type { Candidates, Command } from '../common/command.js';
 import type { Context } from '../common/context.js';
-import { flag } from '../common/flags.js';
+import { flag, keyFlag } from '../common/flags.js';
 
 /**
  * Rarely used commands. Their flags and help are here; their code is loaded when they run, so that other commands start
@@ -21,6 +22,7 @@ export async function keyCandidates(context: Context, word: string): Promise<Can
 export const LS: Command = {
   name: 'ls',
   use: 'ls [prefix]',
+  args: { ...between(0, 1, 'ls command takes at most one argument, a prefix'), bytesAt: [0] },
   short: 'Lists the keys and directories one level below a prefix',
   long: 'A directory is the part of a key up to its next slash, and is shown with its number of keys. No values are read.',
   isOwn: true,
@@ -31,6 +33,7 @@ export const LS: Command = {
 export const LOCK: Command = {
   name: 'lock',
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
+  args: { ...between(1, Infinity, 'lock takes a lock name argument and an optional command to execute'), bytesAt: [0] },
   short: 'Acquires a named lock',
   programAt: 1,
   flags: [flag('ttl', 'int', '10', 'timeout for session')],
@@ -40,6 +43,10 @@ export const LOCK: Command = {
 export const ELECT: Command = {
   name: 'elect',
   use: 'elect <election-name> [proposal]',
+  args: {
+    ...between(1, 2, 'elect takes one election name argument and an optional proposal argument'),
+    bytesAt: [0, 1],
+  },
   short: 'Observes and participates in leader election',
   flags: [flag('listen', 'bool', 'false', 'observation mode', 'l')],
   run: lazy(async () => (await import('./lease/elect.js')).runElect),
@@ -48,11 +55,12 @@ export const ELECT: Command = {
 export const MAKE_MIRROR: Command = {
   name: 'make-mirror',
   use: 'make-mirror [options] <destination>',
+  args: exactly(1, 'make-mirror takes one destination argument'),
   short: 'Makes a mirror at the destination etcd cluster',
   long: `Copies all keys, and then follows their changes. After the copy it warns of keys that only the destination has, and deletes none of them.
 With --rev it only follows the changes, and does not look for such keys.`,
   flags: [
-    flag('prefix', 'string', '', 'Key-value prefix to mirror'),
+    keyFlag('prefix', '', 'Key-value prefix to mirror'),
     flag('rev', 'int', '0', 'Specify the kv revision to start to mirror'),
     flag(
       'max-txn-ops',
@@ -60,9 +68,8 @@ With --rev it only follows the changes, and does not look for such keys.`,
       '128',
       'Maximum number of operations permitted in a transaction during syncing updates',
     ),
-    flag(
+    keyFlag(
       'dest-prefix',
-      'string',
       '',
       'destination prefix to mirror a prefix to a different prefix in the destination cluster',
     ),
@@ -95,6 +102,7 @@ With --rev it only follows the changes, and does not look for such keys.`,
 export const USAGE: Command = {
   name: 'usage',
   use: 'usage [options] [prefix]',
+  args: { ...between(0, 1, 'usage command takes at most one argument, a prefix'), bytesAt: [0] },
   short: 'Shows keys, bytes and old revisions by prefix, largest first',
   long: 'Reads all keys below the prefix and their history since the last compaction, and groups them at their slashes.',
   isOwn: true,
@@ -132,6 +140,7 @@ export const LIMIT: Command = {
     {
       name: 'set',
       use: 'set [options] <user:NAME=CALLS | address:IP=CALLS>...',
+      args: between(1, Infinity, 'limit set needs a limit, such as user:ann=100 or address:10.0.0.7=0'),
       short: 'Limits the requests per second of clients at each member; 0 also ends their streams',
       long: 'Requests beyond a limit are rejected with "too many requests". Creating a watch counts as a request. Lease renewals and health probes are exempt. A member forgets these limits when it restarts.',
       flags: [flag('for', 'duration', '1h', 'Time after which the limits end')],
@@ -146,6 +155,7 @@ export const LIMIT: Command = {
     {
       name: 'remove',
       use: 'remove <user:NAME | address:IP>...',
+      args: between(1, Infinity, 'limit remove needs a client, such as user:ann or address:10.0.0.7'),
       short: 'Removes the limits that were set on clients',
       long: "A permanent limit from a member's --client-limits stays. To lift it for a while, set a higher one.",
       run: lazy(async () => (await import('./limit/run.js')).runLimitRemove),
@@ -164,7 +174,7 @@ function checkFlags(what: string, prefix: string) {
       ),
       choices: ['small', 'medium', 'large', 'xLarge'],
     },
-    flag('prefix', 'string', prefix, `The prefix for writing the ${what} check's keys.`),
+    keyFlag('prefix', prefix, `The prefix for writing the ${what} check's keys.`),
     flag('auto-compact', 'bool', 'false', 'Compact storage with last revision after test is finished.'),
     flag('auto-defrag', 'bool', 'false', 'Defragment storage after test is finished.'),
   ];

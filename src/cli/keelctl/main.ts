@@ -1,5 +1,6 @@
 import { Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Io } from '../../tools/terminal/io.js';
+import { checkArguments } from '../common/arguments.js';
 import type { Command, Path } from '../common/command.js';
 import { allFlags, findCommand, inheritedFlags, leafOf, pathName, suggestions } from '../common/command.js';
 import { Context, errorText } from '../common/context.js';
@@ -39,6 +40,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
     context.onFirstClient = (tls) => (cancelCheck = reportUnreachable(context, tls));
   }
   try {
+    checkArguments(leaf, parsed);
     if (!OFFLINE.includes(path[1]?.name ?? '')) {
       await context.discover();
       await context.findLocalCluster(path);

@@ -17,8 +17,7 @@ import { writeSnapshotFile } from './save.js';
 export async function runExport(context: Context, args: string[]): Promise<void> {
   const { io } = context;
   const [url, path] = args;
-  if (!url || !path || args.length > 2)
-    throw badArgs('backup export requires two arguments, the URL and the file to write');
+  if (!url || !path) throw badArgs('backup export requires two arguments, the URL and the file to write');
   const job = { io, target: targetOf(context), folder: `${path}.part-`, interrupted: `${path} was not written` };
   mustNotExist(path);
   await withBackup(context, url, (backup) =>

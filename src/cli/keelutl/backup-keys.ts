@@ -41,7 +41,6 @@ const REST = 'the keys that were printed are written, and running the command ag
 
 export async function runRestoreKeys(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  if (args.length !== 1) throw badArgs('backup restore-keys requires exactly one argument, the URL');
   if (!flags.changed('prefix')) throw badArgs("give the keys to restore as --prefix P, or --prefix '' for all keys");
   const target = targetOf(context);
   if (target === 'newest') throw badArgs('give the state to restore as --time T or --revision N');

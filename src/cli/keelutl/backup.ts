@@ -2,7 +2,7 @@ import { isoTime } from '../../base/util/text/iso-time.js';
 import type { Catalog, Range } from '../../store/embed/offline.js';
 import { verifyHistory } from '../../store/embed/offline.js';
 import { finish, listText } from '../../tools/offline/open-backup.js';
-import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
+import { Exit, Fail } from '../../tools/terminal/fail.js';
 import { formatBytes } from '../../tools/terminal/format-bytes.js';
 import { Progress } from '../../tools/terminal/progress.js';
 import type { Context } from '../common/context.js';
@@ -14,7 +14,6 @@ import { withBackup } from '../common/with-backup.js';
 /** Runs `backup list`, which reads names alone. */
 export async function runList(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  if (args.length !== 1) throw badArgs('backup list requires exactly one argument, the URL');
   const printer = new Printer(flags.string('write-out'), io);
   await withBackup(context, args[0]!, async ({ catalogs }) => {
     printer.print(LIST, catalogs);
@@ -70,7 +69,6 @@ const LIST: Output<readonly Catalog[]> = {
 /** Runs `backup verify`. @throws Fail if a file is missing or damaged */
 export async function runVerify(context: Context, args: string[]): Promise<void> {
   const { io } = context;
-  if (args.length !== 1) throw badArgs('backup verify requires exactly one argument, the URL');
   await withBackup(context, args[0]!, async ({ catalogs, archive }) => {
     const progress = new Progress(io);
     let count = 0;

@@ -1,6 +1,6 @@
 import { memberDefaults } from '../../store/embed/start-options.js';
 import { HISTORY, IDENTITY } from '../common/backup-flags.js';
-import { flag } from '../common/flags.js';
+import { flag, keyFlag } from '../common/flags.js';
 import { GLOBAL_FLAGS } from '../common/globals.js';
 
 const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
@@ -17,7 +17,7 @@ export const VERIFY_FLAGS = [HISTORY, IDENTITY];
 export const CLUSTER_FLAGS = GLOBAL_FLAGS.filter(({ name }) => !['debug', 'write-out'].includes(name));
 
 export const RESTORE_KEYS_FLAGS = [
-  flag('prefix', 'string', '', "Required. Restore the keys that begin with this; '' for all keys"),
+  keyFlag('prefix', '', "Required. Restore the keys that begin with this; '' for all keys"),
   flag('revision', 'int', '0', 'Restore the keys as they were right after this revision'),
   flag('time', 'string', '', 'Restore the keys as they were at this time, such as 2026-12-26T17:00:00Z'),
   flag('overwrite', 'bool', 'false', 'Also set keys that exist back to their old values'),

@@ -7,7 +7,6 @@ import { done, withEnv } from '../../tools/offline/env.js';
 import { withDatabaseFile } from '../../tools/offline/file.js';
 import { Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Context } from '../common/context.js';
-import { FlagError } from '../common/flags.js';
 import { jsonObject } from '../common/printers/json.js';
 import type { Output } from '../common/printers/output.js';
 import { Printer } from '../common/printers/printer.js';
@@ -22,7 +21,6 @@ interface Hash {
 
 /** Runs `hashkv` on a snapshot, the database file of a stopped etcd member, or the data folder of a stopped Keel member. */
 export async function runHashKv(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw new FlagError(`accepts 1 arg(s), received ${args.length}`);
   const printer = new Printer(context.flags.string('write-out'), context.io);
   const path = args[0]!;
   if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);

@@ -1,7 +1,8 @@
 import { Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Io } from '../../tools/terminal/io.js';
+import { checkArguments } from '../common/arguments.js';
 import type { Command, Path } from '../common/command.js';
-import { allFlags, findCommand, leafOf, suggestions } from '../common/command.js';
+import { allFlags, findCommand, leafOf, pathName, suggestions } from '../common/command.js';
 import { Context } from '../common/context.js';
 import { FlagError, Flags, HelpRequested, wantsHelp } from '../common/flags.js';
 import { usageText } from '../common/help.js';
@@ -16,16 +17,19 @@ export async function runUtility(root: Command, argv: readonly string[], io: Io)
   const { path } = found;
   if (leafOf(path).name === 'help') return help(root, found.rest, io);
   if (found.unknown !== null && !wantsHelp(found.rest)) {
-    return unknownCommand(root, found.unknown, io);
+    return unknownCommand([root], found.unknown, io);
   }
   const flags = new Flags(allFlags(path));
   try {
     const parsed = flags.parse(found.rest);
     const leaf = leafOf(path);
     if (leaf.run === undefined) {
+      // etcdutl prints help and exits with 0 for an unknown subcommand, so a script would not notice.
+      if (parsed.args[0] !== undefined) return unknownCommand(path, parsed.args[0], io);
       io.out(usageText(path));
       return Exit.OK;
     }
+    checkArguments(leaf, parsed);
     await leaf.run(new Context(flags, io, parsed.dash, found.rest), parsed.args);
     return Exit.OK;
   } catch (err) {
@@ -55,10 +59,11 @@ function usageProblem(err: Error, path: Path, io: Io): number {
   return Exit.ERROR;
 }
 
-function unknownCommand(root: Command, word: string, io: Io): number {
-  const meant = suggestions(root.commands ?? [], word);
-  let text = `unknown command ${JSON.stringify(word)} for "${root.name}"`;
+function unknownCommand(path: Path, word: string, io: Io): number {
+  const name = pathName(path);
+  const meant = suggestions(leafOf(path).commands ?? [], word);
+  let text = `unknown command ${JSON.stringify(word)} for "${name}"`;
   if (meant.length > 0) text += `\n\nDid you mean this?\n${meant.map((m) => `\t${m}\n`).join('')}`;
-  io.err(`Error: ${text}\nRun '${root.name} --help' for usage.\nError: ${text}\n`);
+  io.err(`Error: ${text}\nRun '${name} --help' for usage.\nError: ${text}\n`);
   return Exit.ERROR;
 }

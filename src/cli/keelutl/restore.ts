@@ -22,7 +22,6 @@ const SKIPPED = 'skipped revisions, so that clients that have seen lost writes r
 /** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */
 export async function runRestore(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  if (args.length !== 1) throw badArgs('snapshot restore requires exactly one argument');
   const path = args[0]!;
   const bump = flags.changed('bump-revision') ? flags.int('bump-revision') : undefined;
   if (Boolean(bump) !== flags.bool('mark-compacted')) throw badArgs('--mark-compacted required if --revision-bump > 0');

@@ -15,7 +15,6 @@ import { withSalvagedStore } from './salvage.js';
 /** Runs `snapshot save`: writes the store of a stopped member to a snapshot file. */
 export async function runSave(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  if (args.length !== 1) throw badArgs('snapshot save requires exactly one argument');
   const dataDir = flags.string('data-dir');
   if (dataDir === '') throw badArgs('--data-dir is required; for a running member, use `keelctl snapshot save`');
   const path = args[0]!;

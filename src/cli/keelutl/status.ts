@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import type { FileStatus } from '../../store/storage/bbolt/index.js';
 import { BboltReader, fileStatus } from '../../store/storage/bbolt/index.js';
 import { withDatabaseFile } from '../../tools/offline/file.js';
-import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
+import { Exit, Fail } from '../../tools/terminal/fail.js';
 import { formatBytes } from '../../tools/terminal/format-bytes.js';
 import type { Context } from '../common/context.js';
 import { jsonObject } from '../common/printers/json.js';
@@ -11,7 +11,6 @@ import { Printer } from '../common/printers/printer.js';
 
 /** Runs `snapshot status` on a snapshot or the database file of a stopped etcd member. */
 export async function runStatus(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('snapshot status requires exactly one argument');
   const printer = new Printer(context.flags.string('write-out'), context.io);
   const path = args[0]!;
   if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);

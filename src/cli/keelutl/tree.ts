@@ -1,5 +1,6 @@
 import { API_VERSION, VERSION } from '../../tools/terminal/about.js';
 import { isStartedAs } from '../../tools/terminal/as-etcd.js';
+import { exactly, ONE_ARGUMENT } from '../common/arguments.js';
 import type { Command } from '../common/command.js';
 import { completionOf } from '../common/completion.js';
 import { flag, WRITE_OUT } from '../common/flags.js';
@@ -25,6 +26,7 @@ const SNAPSHOT: Command = {
     {
       name: 'restore',
       use: 'restore <filename> --data-dir {output dir} [options]',
+      args: exactly(1, 'snapshot restore requires exactly one argument'),
       short: "Restores an etcd member snapshot to a keel member's directory",
       flags: RESTORE_FLAGS,
       run: async (context, args) => (await import('./restore.js')).runRestore(context, args),
@@ -32,6 +34,7 @@ const SNAPSHOT: Command = {
     {
       name: 'save',
       use: 'save <filename> --data-dir {data dir}',
+      args: exactly(1, 'snapshot save requires exactly one argument'),
       short: "Stores a stopped keel member's backend snapshot to a given file",
       flags: SAVE_FLAGS,
       run: async (context, args) => (await import('./save.js')).runSave(context, args),
@@ -39,6 +42,7 @@ const SNAPSHOT: Command = {
     {
       name: 'status',
       use: 'status <filename>',
+      args: exactly(1, 'snapshot status requires exactly one argument'),
       short: 'Gets backend snapshot status of a given file',
       run: async (context, args) => (await import('./status.js')).runStatus(context, args),
     },
@@ -53,12 +57,14 @@ const BACKUP: Command = {
     {
       name: 'list',
       use: 'list <url>',
+      args: exactly(1, 'backup list requires exactly one argument, the URL'),
       short: 'Lists the ranges of revisions and times that can be restored',
       run: async (context, args) => (await import('./backup.js')).runList(context, args),
     },
     {
       name: 'export',
       use: 'export <url> <filename> [--revision N | --time T]',
+      args: { max: 2 },
       short: 'Writes the state at a revision or a time to a snapshot file, which keel and etcd restore',
       flags: EXPORT_FLAGS,
       run: async (context, args) => (await import('./backup-export.js')).runExport(context, args),
@@ -66,6 +72,7 @@ const BACKUP: Command = {
     {
       name: 'restore-keys',
       use: 'restore-keys <url> --prefix P (--revision N | --time T)',
+      args: exactly(1, 'backup restore-keys requires exactly one argument, the URL'),
       short: 'Writes keys from the backup to a running cluster, and never deletes any',
       flags: RESTORE_KEYS_FLAGS,
       run: async (context, args) => (await import('./backup-keys.js')).runRestoreKeys(context, args),
@@ -73,6 +80,7 @@ const BACKUP: Command = {
     {
       name: 'verify',
       use: 'verify <url>',
+      args: exactly(1, 'backup verify requires exactly one argument, the URL'),
       short: 'Reads all files, and names what is missing or damaged and what can still be restored',
       flags: VERIFY_FLAGS,
       run: async (context, args) => (await import('./backup.js')).runVerify(context, args),
@@ -95,6 +103,7 @@ export const UTILITY: Command = {
     {
       name: 'hashkv',
       use: 'hashkv <filename>',
+      args: ONE_ARGUMENT,
       short: 'Prints the KV history hash of a given file',
       flags: HASHKV_FLAGS,
       run: async (context, args) => (await import('./hashkv.js')).runHashKv(context, args),

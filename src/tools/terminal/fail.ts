@@ -6,6 +6,8 @@ export const Exit = {
   INVALID_INPUT: 3,
   BAD_FEATURE: 4,
   INTERRUPTED: 5,
+  /** keelctl's own. etcd has reserved 6. */
+  CONDITION_FAILED: 7,
   BAD_ARGS: 128,
 } as const;
 

@@ -1,4 +1,5 @@
 import { writeSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { withFile } from '../../base/util/files/system-error.js';
 import { textOf } from './raw-text.js';
@@ -16,8 +17,8 @@ export interface Io {
   readAll(): Promise<Buffer>;
   /** Yields standard input as it arrives. */
   chunks?(): AsyncIterable<Buffer>;
-  /** Reads a line without echo. Defined only if standard input is a terminal. */
-  hidden?(): Promise<string>;
+  /** Reads a line without echo, or null for Ctrl-D. Defined only if standard input is a terminal. */
+  hidden?(): Promise<string | null>;
   /** Yields lines with their line ends; the last may have none. */
   lines(): AsyncIterableIterator<string>;
   readonly env: NodeJS.ProcessEnv;
@@ -26,6 +27,7 @@ export interface Io {
 }
 
 export function processIo(): Io {
+  const input = new StandardInput();
   return {
     out: (data) => writeAll(1, data),
     err: (text) => writeAll(2, text),
@@ -34,13 +36,9 @@ export function processIo(): Io {
       ? { screen: () => ({ rows: process.stdout.rows || 24, columns: process.stdout.columns || 80 }) }
       : {}),
     env: process.env,
-    async readAll() {
-      const chunks: Buffer[] = [];
-      for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
-      return Buffer.concat(chunks);
-    },
-    chunks: () => process.stdin,
-    lines: () => splitLines(process.stdin),
+    readAll: () => buffer(input.chunks()),
+    chunks: () => input.chunks(),
+    lines: () => input.lines(),
     ...(process.stdin.isTTY ? { hidden: () => readHidden(process.stdin) } : {}),
     onInterrupt: (fn) => {
       for (const signal of STOP_SIGNALS) process.on(signal, fn);
@@ -49,7 +47,7 @@ export function processIo(): Io {
 }
 
 /** Reads a line from a terminal without echo. Ctrl-C ends the process as usual. */
-function readHidden(terminal: NodeJS.ReadStream): Promise<string> {
+function readHidden(terminal: NodeJS.ReadStream): Promise<string | null> {
   return new Promise((done) => {
     let typed = '';
     const end = (): void => {
@@ -59,10 +57,10 @@ function readHidden(terminal: NodeJS.ReadStream): Promise<string> {
       process.stdout.write('\n');
     };
     const onKeys = (keys: Buffer): void => {
-      for (const key of keys.toString('utf8')) {
-        if (key === '\r' || key === '\n') {
+      for (const key of textOf(keys)) {
+        if (key === '\r' || key === '\n' || key === '\u0004') {
           end();
-          return done(typed);
+          return done(key === '\u0004' && typed === '' ? null : typed);
         }
         if (key === '\u0003') {
           end();
@@ -77,16 +75,39 @@ function readHidden(terminal: NodeJS.ReadStream): Promise<string> {
   });
 }
 
-async function* splitLines(input: AsyncIterable<Buffer | string>): AsyncIterableIterator<string> {
-  let rest = Buffer.alloc(0);
-  for await (const chunk of input) {
-    rest = Buffer.concat([rest, Buffer.from(chunk)]);
-    for (let end = rest.indexOf(10); end >= 0; end = rest.indexOf(10)) {
-      yield textOf(rest.subarray(0, end + 1));
-      rest = rest.subarray(end + 1);
-    }
+/** Standard input, of which a command may read first a line, such as a password, and then the rest. */
+class StandardInput {
+  #source: AsyncIterator<Buffer> | undefined;
+  #unread: Buffer = Buffer.alloc(0);
+
+  async *chunks(): AsyncIterableIterator<Buffer> {
+    while (await this.#fill()) yield this.#take(this.#unread.length);
   }
-  if (rest.length > 0) yield textOf(rest);
+
+  async *lines(): AsyncIterableIterator<string> {
+    const parts: Buffer[] = [];
+    while (await this.#fill()) {
+      const end = this.#unread.indexOf(10) + 1;
+      parts.push(this.#take(end || this.#unread.length));
+      if (end > 0) yield textOf(Buffer.concat(parts.splice(0)));
+    }
+    if (parts.length > 0) yield textOf(Buffer.concat(parts));
+  }
+
+  /** @returns false at the end of the input */
+  async #fill(): Promise<boolean> {
+    if (this.#unread.length > 0) return true;
+    this.#source ??= process.stdin[Symbol.asyncIterator]();
+    const { value, done } = await this.#source.next();
+    if (!done) this.#unread = value;
+    return !done;
+  }
+
+  #take(count: number): Buffer {
+    const taken = this.#unread.subarray(0, count);
+    this.#unread = this.#unread.subarray(count);
+    return taken;
+  }
 }
 
 function writeAll(fd: number, data: string | Buffer): void {

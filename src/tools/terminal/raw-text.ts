@@ -34,6 +34,11 @@ export function bytesOf(text: string): Buffer {
   );
 }
 
+/** Whether a text of `textOf` was valid UTF-8. */
+export function isUtf8(text: string): boolean {
+  return !RAW.test(text);
+}
+
 export function keyOf(text: string): string {
   return bytesOf(text).toString('latin1');
 }

@@ -310,7 +310,7 @@ test.each([
   [['set', 'ann=5'], 'invalid client "ann": write user:NAME or address:IP'],
   [['set', 'user:ann=5', '--for=0'], '--for must be above 0'],
   [['remove', 'address:10.0.0.7:2379'], 'give one IP address, without a port'],
-  [['list', 'user:ann'], 'limit list takes no arguments'],
+  [['list', 'user:ann'], 'unexpected argument "user:ann"'],
 ])('limit refuses %j', async (args, text) => {
   expect(await ctl('127.0.0.1:1', 'limit', ...args)).toMatchObject({ code: 128, err: expect.stringContaining(text) });
 });

@@ -218,7 +218,7 @@ test('on a terminal top fills the screen, and refreshes until it is interrupted'
 test.each([
   [['--sort=size'], '--sort must be one of load, calls, in, out, keys, errors, watches, backlog'],
   [['--limit=101'], '--limit must be between 1 and 100'],
-  [['/registry'], 'top command takes no arguments'],
+  [['/registry'], 'unexpected argument "/registry". Usage: top [options]'],
 ])('top refuses %j', async (args, text) => {
   expect(await top({ endpoint: '127.0.0.1:1' }, ...args)).toMatchObject({ code: 128, err: `Error: ${text}\n` });
 });

@@ -4,6 +4,7 @@ import type { Context } from '../../../src/cli/common/context.js';
 import { runCommandLine } from '../../../src/cli/keelctl/main.js';
 import { ROOT } from '../../../src/cli/keelctl/tree.js';
 import type { Io } from '../../../src/tools/terminal/io.js';
+import { textOf } from '../../../src/tools/terminal/raw-text.js';
 import { LONG_TIMEOUTS } from '../servers/cluster/etcdctl.js';
 import { PATIENCE_MS } from '../time/until.js';
 import { etcdctlBinary, REPO_ROOT } from './binaries.js';
@@ -42,7 +43,8 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
     readAll: async () => stdin,
     async *lines() {
       await run.onPrompt?.();
-      yield* stdin.toString('utf8').match(/[^\n]*\n|[^\n]+/g) ?? [];
+      yield* textOf(stdin).match(/[^\n]*\n|[^\n]+/g) ?? [];
+      if (run.keepsInputOpen) await new Promise(() => {});
     },
     env: { PATH: process.env.PATH, ...run.env },
   };
@@ -94,5 +96,5 @@ export function runKeelctlProgram(run: CtlRun, untilMs = PATIENCE_MS): Promise<C
 export function withoutOwnCommands(text: string): string {
   return text
     .replace(/^( {2}|\t)(backup|diff|export|history|import|limit|ls|top|undo|usage|versions)( {2,}.*)?\n/gm, '')
-    .replace(/^ +--ttl string .*\n/m, '');
+    .replace(/^ +--(ttl string|if-missing|if-mod-rev uint) .*\n/gm, '');
 }

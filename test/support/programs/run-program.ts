@@ -5,6 +5,8 @@ import { COMPILE_CACHE } from './compile-cache.js';
 export interface CtlRun {
   args: readonly string[];
   stdin?: string | Buffer;
+  /** Leaves standard input open after `stdin`. */
+  keepsInputOpen?: boolean;
   /** Runs when keelctl, in this process, asks for its first line of input. */
   onPrompt?: () => Promise<unknown>;
   env?: Record<string, string>;
@@ -44,7 +46,8 @@ export function runProgram(program: string, run: CtlRun, untilMs = PATIENCE_MS):
     child.stderr.on('data', (chunk: Buffer) => err.push(chunk));
     // A program that does not read its input may be gone before we have written it.
     child.stdin.on('error', () => {});
-    child.stdin.end(run.stdin ?? '');
+    child.stdin.write(run.stdin ?? '');
+    if (!run.keepsInputOpen) child.stdin.end();
     child.once('error', reject);
     child.once('close', (code) => {
       clearTimeout(timer);

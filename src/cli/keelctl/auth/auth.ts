@@ -1,6 +1,6 @@
 import * as wire from '../../../base/wire/index.js';
 import { KeelError } from '../../../client/index.js';
-import { badArgs } from '../../../tools/terminal/fail.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
@@ -8,12 +8,7 @@ import { call } from '../rpc.js';
 
 const { Auth } = wire;
 
-function noArguments(args: readonly string[], name: string): void {
-  if (args.length > 0) throw badArgs(`auth ${name} command does not accept any arguments`);
-}
-
-async function runEnable(context: Context, args: string[]): Promise<void> {
-  noArguments(args, 'enable');
+async function runEnable(context: Context): Promise<void> {
   try {
     await call(context, Auth.AuthEnable, {}, 'write');
   } catch (err) {
@@ -32,14 +27,12 @@ function unlessExists(err: unknown): void {
   if (!(err instanceof KeelError) || err.message !== 'etcdserver: role name already exists') throw err;
 }
 
-async function runDisable(context: Context, args: string[]): Promise<void> {
-  noArguments(args, 'disable');
+async function runDisable(context: Context): Promise<void> {
   await orFail(call(context, Auth.AuthDisable, {}, 'write'));
   context.io.out('Authentication Disabled\n');
 }
 
-async function runStatus(context: Context, args: string[]): Promise<void> {
-  noArguments(args, 'status');
+async function runStatus(context: Context): Promise<void> {
   const reply = await orFail(call(context, Auth.AuthStatus, {}, 'read'));
   const simple = (): string => `Authentication Status: ${reply.enabled}\nAuthRevision: ${reply.authRevision}\n`;
   context.printer.print({ codec: wire.AuthStatusResponse, simple }, reply);
@@ -50,8 +43,26 @@ export const AUTH: Command = {
   use: 'auth <enable or disable>',
   short: 'Enable or disable authentication',
   commands: [
-    { name: 'enable', use: 'enable', short: 'Enables authentication', run: runEnable },
-    { name: 'disable', use: 'disable', short: 'Disables authentication', run: runDisable },
-    { name: 'status', use: 'status', short: 'Returns authentication status', run: runStatus },
+    {
+      name: 'enable',
+      use: 'enable',
+      args: exactly(0, 'auth enable command does not accept any arguments'),
+      short: 'Enables authentication',
+      run: runEnable,
+    },
+    {
+      name: 'disable',
+      use: 'disable',
+      args: exactly(0, 'auth disable command does not accept any arguments'),
+      short: 'Disables authentication',
+      run: runDisable,
+    },
+    {
+      name: 'status',
+      use: 'status',
+      args: exactly(0, 'auth status command does not accept any arguments'),
+      short: 'Returns authentication status',
+      run: runStatus,
+    },
   ],
 };

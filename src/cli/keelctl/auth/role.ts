@@ -3,6 +3,7 @@ import * as wire from '../../../base/wire/index.js';
 import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import { badArgs } from '../../../tools/terminal/fail.js';
 import { bytesOf } from '../../../tools/terminal/raw-text.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
@@ -15,29 +16,22 @@ import { call } from '../rpc.js';
 const { Auth } = wire;
 const OPEN_END = '\0';
 
-function roleName(args: readonly string[], command: string): string {
-  const [name] = args;
-  if (name === undefined || args.length !== 1)
-    throw badArgs(`role ${command} command requires role name as its argument`);
-  return name;
-}
-
 async function runAdd(context: Context, args: string[]): Promise<void> {
-  const name = roleName(args, 'add');
+  const name = args[0]!;
   const reply = await orFail(call(context, Auth.RoleAdd, { name }, 'write'));
   const simple = (): string => `Role ${name} created\n`;
   context.printer.print({ codec: wire.AuthRoleAddResponse, simple, fields: NO_FIELDS }, reply);
 }
 
 async function runDelete(context: Context, args: string[]): Promise<void> {
-  const name = roleName(args, 'delete');
+  const name = args[0]!;
   const reply = await orFail(call(context, Auth.RoleDelete, { role: name }, 'write'));
   const simple = (): string => `Role ${name} deleted\n`;
   context.printer.print({ codec: wire.AuthRoleDeleteResponse, simple, fields: NO_FIELDS }, reply);
 }
 
 async function runGet(context: Context, args: string[]): Promise<void> {
-  const name = roleName(args, 'get');
+  const name = args[0]!;
   context.printer.print(roleOutput(name), await orFail(call(context, Auth.RoleGet, { role: name }, 'read')));
 }
 
@@ -79,8 +73,7 @@ function rangeLine({ key, rangeEnd }: wire.Permission): string {
   return `\t${range}${key !== '' && bytePrefixEnd(key) === rangeEnd ? ` (prefix ${key})` : ''}\n`;
 }
 
-async function runList(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('role list command requires no arguments');
+async function runList(context: Context): Promise<void> {
   const reply = await orFail(call(context, Auth.RoleList, {}, 'read'));
   context.printer.print(ROLES, reply);
 }
@@ -94,10 +87,7 @@ const ROLES: Output<wire.AuthRoleListResponse> = {
 const TYPES: Readonly<Record<string, number>> = { READ: 0, WRITE: 1, READWRITE: 2 };
 
 async function runGrant(context: Context, args: string[]): Promise<void> {
-  const [name, type] = args;
-  if (name === undefined || type === undefined || args.length < 3) {
-    throw badArgs('role grant command requires role name, permission type, and key [endkey] as its argument');
-  }
+  const [name, type] = args as [string, string];
   const permType = TYPES[type.toUpperCase()];
   if (permType === undefined) throw badArgs(`invalid permission type: ${type}`);
   const perm = { permType, ...permRange(args.slice(2), context.flags) };
@@ -107,10 +97,7 @@ async function runGrant(context: Context, args: string[]): Promise<void> {
 }
 
 async function runRevoke(context: Context, args: string[]): Promise<void> {
-  const [name, given] = args;
-  if (name === undefined || given === undefined) {
-    throw badArgs('role revoke-permission command requires role name and key [endkey] as its argument');
-  }
+  const [name, given] = args as [string, string];
   const { key, rangeEnd } = permRange(args.slice(1), context.flags);
   const reply = await orFail(call(context, Auth.RoleRevokePermission, { role: name, key, rangeEnd }, 'write'));
   const shown = bytesOf(given).toString('latin1');
@@ -149,13 +136,42 @@ export const ROLE: Command = {
   use: 'role <subcommand>',
   short: 'Role related commands',
   commands: [
-    { name: 'add', use: 'add <role name>', short: 'Adds a new role', run: runAdd },
-    { name: 'delete', use: 'delete <role name>', short: 'Deletes a role', run: runDelete },
-    { name: 'get', use: 'get <role name>', short: 'Gets detailed information of a role', run: runGet },
-    { name: 'list', use: 'list', short: 'Lists all roles', run: runList },
+    {
+      name: 'add',
+      use: 'add <role name>',
+      args: exactly(1, 'role add command requires role name as its argument'),
+      short: 'Adds a new role',
+      run: runAdd,
+    },
+    {
+      name: 'delete',
+      use: 'delete <role name>',
+      args: exactly(1, 'role delete command requires role name as its argument'),
+      short: 'Deletes a role',
+      run: runDelete,
+    },
+    {
+      name: 'get',
+      use: 'get <role name>',
+      args: exactly(1, 'role get command requires role name as its argument'),
+      short: 'Gets detailed information of a role',
+      run: runGet,
+    },
+    {
+      name: 'list',
+      use: 'list',
+      args: exactly(0, 'role list command requires no arguments'),
+      short: 'Lists all roles',
+      run: runList,
+    },
     {
       name: 'grant-permission',
       use: 'grant-permission [options] <role name> <permission type> <key> [endkey]',
+      args: {
+        min: [3, 'role grant command requires role name, permission type, and key [endkey] as its argument'],
+        max: 4,
+        bytesAt: [2, 3],
+      },
       short: 'Grants a key to a role',
       flags: [
         flag('prefix', 'bool', 'false', 'grant a prefix permission'),
@@ -171,6 +187,11 @@ export const ROLE: Command = {
     {
       name: 'revoke-permission',
       use: 'revoke-permission <role name> <key> [endkey]',
+      args: {
+        min: [2, 'role revoke-permission command requires role name and key [endkey] as its argument'],
+        max: 3,
+        bytesAt: [1, 2],
+      },
       short: 'Revokes a key from a role',
       flags: [
         flag('prefix', 'bool', 'false', 'revoke a prefix permission'),

@@ -3,6 +3,7 @@ import { quote } from '../../../base/go/quote.js';
 import { Maintenance } from '../../../base/wire/index.js';
 import { KeelClient } from '../../../client/index.js';
 import { Exit, Fail } from '../../../tools/terminal/fail.js';
+import { bytesOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
 import { errorText, orFail } from '../../common/context.js';
 import { call } from '../rpc.js';
@@ -33,7 +34,7 @@ export function loadOf<T>(context: Context, loads: Readonly<Record<string, T>>):
 
 /** @throws Fail (3) if the prefix has keys, which the cleanup would delete */
 export async function mustBeUnused(context: Context, prefix: string, how: (prefix: string) => string): Promise<void> {
-  const { kvs } = await orFail(context.client.get(prefix, { prefix: true, limit: 1 }));
+  const { kvs } = await orFail(context.client.get(bytesOf(prefix), { prefix: true, limit: 1 }));
   if (kvs.length > 0)
     throw new Fail(Exit.INVALID_INPUT, `prefix ${quote(prefix)} has keys. Delete with ${how(prefix)} first`);
 }
@@ -58,6 +59,7 @@ export async function putMany(
   next: () => Promise<boolean> | boolean,
   done: () => void,
 ): Promise<PutStats> {
+  const prefix = bytesOf(load.prefix);
   const value = Buffer.alloc(load.valueBytes);
   const start = performance.now();
   const times: number[] = [];
@@ -65,9 +67,7 @@ export async function putMany(
   const clients = Array.from({ length: Math.ceil(load.clients / 100) }, () => new KeelClient(context.clientOptions()));
   const one = async (client: KeelClient): Promise<void> => {
     while (await next()) {
-      const key = Buffer.alloc(load.prefix.length + load.keyBytes);
-      key.write(load.prefix, 'latin1');
-      randomBytes(UNIQUE_BYTES).copy(key, load.prefix.length);
+      const key = Buffer.concat([prefix, randomBytes(UNIQUE_BYTES)], prefix.length + load.keyBytes);
       const from = performance.now();
       try {
         await client.put(key, value, { timeoutMs: 0 });
@@ -94,7 +94,7 @@ function statsOf(times: readonly number[]): { slowest: number; stddev: number } 
 /** Deletes the keys, and compacts and defragments if requested. */
 export async function cleanUp(context: Context, prefix: string): Promise<void> {
   const { flags, client, io } = context;
-  const { header } = await orFail(client.delete(prefix, { prefix: true, timeoutMs: CLEANUP_MS }));
+  const { header } = await orFail(client.delete(bytesOf(prefix), { prefix: true, timeoutMs: CLEANUP_MS }));
   if (flags.bool('auto-compact')) {
     io.out(`Compacting with revision ${header.revision}\n`);
     await orFail(client.compact(header.revision, { physical: true, timeoutMs: 0 }));

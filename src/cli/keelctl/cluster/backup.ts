@@ -1,13 +1,13 @@
 import { BackupNowResponse, Keel, Maintenance } from '../../../base/wire/index.js';
 import { GrpcCode, KeelError } from '../../../client/index.js';
-import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
+import { Exit, Fail } from '../../../tools/terminal/fail.js';
 import { formatBytes } from '../../../tools/terminal/format-bytes.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { call } from '../rpc.js';
 
-async function runBackupNow(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('backup now takes no arguments; the members write to their --backup-url');
+async function runBackupNow(context: Context): Promise<void> {
   try {
     // A snapshot may take minutes, so the time limit is for reaching a member, unless the flag is given.
     await call(context, Maintenance.Status, {}, 'read');
@@ -34,6 +34,7 @@ export const BACKUP: Command = {
     {
       name: 'now',
       use: 'now',
+      args: exactly(0, 'backup now takes no arguments; the members write to their --backup-url'),
       short: 'Writes a snapshot to the backup, and waits until it is checked',
       run: runBackupNow,
     },

@@ -1,5 +1,6 @@
 import * as wire from '../../../base/wire/index.js';
 import { badArgs } from '../../../tools/terminal/fail.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
@@ -15,8 +16,6 @@ function done(action: string): Output<wire.DowngradeResponse> {
 
 function runTo(name: 'validate' | 'enable', action: number): (context: Context, args: string[]) => Promise<void> {
   return async (context, args) => {
-    if (args.length < 1) throw badArgs('TARGET_VERSION not provided');
-    if (args.length > 1) throw badArgs('too many arguments');
     const [version] = args as [string];
     if (version === '') throw badArgs('target version not provided');
     const reply = await orFail(call(context, wire.Maintenance.Downgrade, { action, version }, 'write'));
@@ -30,6 +29,8 @@ async function runCancel(context: Context): Promise<void> {
   context.printer.print(done('cancel'), reply);
 }
 
+const VERSION_ARGUMENT = { ...exactly(1, 'TARGET_VERSION not provided'), tooMany: 'too many arguments' };
+
 export const DOWNGRADE: Command = {
   name: 'downgrade',
   use: 'downgrade <TARGET_VERSION>',
@@ -39,12 +40,14 @@ export const DOWNGRADE: Command = {
     {
       name: 'enable',
       use: 'enable <TARGET_VERSION>',
+      args: VERSION_ARGUMENT,
       short: 'Start a downgrade action to cluster',
       run: runTo('enable', wire.DowngradeAction.ENABLE),
     },
     {
       name: 'validate',
       use: 'validate <TARGET_VERSION>',
+      args: VERSION_ARGUMENT,
       short: 'Validate downgrade capability before starting downgrade',
       run: runTo('validate', wire.DowngradeAction.VALIDATE),
     },

@@ -5,6 +5,7 @@ import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { formatBytes } from '../../../tools/terminal/format-bytes.js';
 import { Progress } from '../../../tools/terminal/progress.js';
 import type { Write } from '../../../tools/terminal/save-file.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { errorText, orFail } from '../../common/context.js';
@@ -15,14 +16,12 @@ import { findMemberId, memberCandidates } from './member-names.js';
 
 const { Maintenance } = wire;
 
-async function runAlarmList(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('alarm list command accepts no arguments');
+async function runAlarmList(context: Context): Promise<void> {
   context.printer.print(ALARMS, await orFail(call(context, Maintenance.Alarm, {}, 'read')));
 }
 
 /** Disarms all active alarms and prints them. */
-async function runAlarmDisarm(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('alarm disarm command accepts no arguments');
+async function runAlarmDisarm(context: Context): Promise<void> {
   const { alarms } = await orFail(call(context, Maintenance.Alarm, {}, 'read'));
   const disarmed = wire.AlarmResponse.make();
   for (const { memberId, alarm } of alarms) {
@@ -51,13 +50,24 @@ export const ALARM: Command = {
   use: 'alarm <subcommand>',
   short: 'Alarm related commands',
   commands: [
-    { name: 'disarm', use: 'disarm', short: 'Disarms all alarms', run: runAlarmDisarm },
-    { name: 'list', use: 'list', short: 'Lists all alarms', run: runAlarmList },
+    {
+      name: 'disarm',
+      use: 'disarm',
+      args: exactly(0, 'alarm disarm command accepts no arguments'),
+      short: 'Disarms all alarms',
+      run: runAlarmDisarm,
+    },
+    {
+      name: 'list',
+      use: 'list',
+      args: exactly(0, 'alarm list command accepts no arguments'),
+      short: 'Lists all alarms',
+      run: runAlarmList,
+    },
   ],
 };
 
 async function runMoveLeader(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('move-leader command needs 1 argument');
   const target = await findMemberId(context, args[0]!, (why) => why);
   for (const endpoint of context.endpoints) {
     const status = await orFail(call(context, Maintenance.Status, {}, 'read', { endpoint }));
@@ -74,13 +84,13 @@ async function runMoveLeader(context: Context, args: string[]): Promise<void> {
 export const MOVE_LEADER: Command = {
   name: 'move-leader',
   use: 'move-leader <transferee-member-id>',
+  args: exactly(1, 'move-leader command needs 1 argument'),
   short: 'Transfers leadership to another etcd cluster member.',
   candidates: memberCandidates,
   run: runMoveLeader,
 };
 
 async function runSnapshotSave(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('snapshot save expects one argument <filename>');
   const path = args[0]!;
   const endpoint = await snapshotSource(context);
   // A wrong flag keeps its own exit status.
@@ -170,6 +180,7 @@ export const SNAPSHOT: Command = {
     {
       name: 'save',
       use: 'save <filename>',
+      args: exactly(1, 'snapshot save expects one argument <filename>'),
       short: 'Stores an etcd node backend snapshot to a given file',
       run: runSnapshotSave,
     },

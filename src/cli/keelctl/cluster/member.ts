@@ -2,6 +2,7 @@ import { quote } from '../../../base/go/quote.js';
 import { memberUrlError } from '../../../base/go/url.js';
 import * as wire from '../../../base/wire/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
@@ -21,11 +22,6 @@ function peerUrlsOf(context: Context): string[] {
 }
 
 async function runAdd(context: Context, args: string[]): Promise<void> {
-  if (args.length < 1) throw badArgs('member name not provided');
-  if (args.length > 1) {
-    const looksLikeUrl = /^https?:\/\//.test(args[1]!);
-    throw badArgs(looksLikeUrl ? `too many arguments, did you mean --peer-urls=${args[1]}` : 'too many arguments');
-  }
   const name = args[0]!;
   const urls = peerUrlsOf(context);
   checkUrls(urls);
@@ -52,7 +48,6 @@ function checkUrls(urls: readonly string[]): void {
 }
 
 function memberIdOf(context: Context, args: readonly string[]): Promise<bigint> {
-  if (args.length !== 1) throw badArgs('member ID is not provided');
   return findMemberId(context, args[0]!, (why) => `bad member ID arg (${why}), expecting ID in Hex`);
 }
 
@@ -134,6 +129,8 @@ const LIST: Output<wire.MemberListResponse> = {
   }),
 };
 
+const ID_ARGUMENT = exactly(1, 'member ID is not provided');
+
 export const MEMBER: Command = {
   name: 'member',
   use: 'member <subcommand>',
@@ -142,6 +139,13 @@ export const MEMBER: Command = {
     {
       name: 'add',
       use: 'add <memberName> [options]',
+      args: {
+        ...exactly(1, 'member name not provided'),
+        tooMany: ([, url]) =>
+          badArgs(
+            /^https?:\/\//.test(url!) ? `too many arguments, did you mean --peer-urls=${url}` : 'too many arguments',
+          ),
+      },
       short: 'Adds a member into the cluster',
       flags: [
         flag('peer-urls', 'string', '', 'comma separated peer URLs for the new member.'),
@@ -152,6 +156,7 @@ export const MEMBER: Command = {
     {
       name: 'remove',
       use: 'remove <memberID>',
+      args: ID_ARGUMENT,
       short: 'Removes a member from the cluster',
       candidates: memberCandidates,
       run: runRemove,
@@ -159,6 +164,7 @@ export const MEMBER: Command = {
     {
       name: 'update',
       use: 'update <memberID> [options]',
+      args: ID_ARGUMENT,
       short: 'Updates a member in the cluster',
       flags: [flag('peer-urls', 'string', '', 'comma separated peer URLs for the updated member.')],
       candidates: memberCandidates,
@@ -176,6 +182,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
     {
       name: 'promote',
       use: 'promote <memberID>',
+      args: ID_ARGUMENT,
       short: 'Promotes a non-voting member in the cluster',
       long: 'Promotes a non-voting learner member to a voting one in the cluster.',
       candidates: memberCandidates,

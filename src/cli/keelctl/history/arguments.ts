@@ -5,9 +5,8 @@ import type { Selection } from '../../../tools/undo/selection.js';
 import type { Flags } from '../../common/flags.js';
 import { shownName } from '../../common/printers/columns.js';
 
-export function selectionOf(flags: Flags, args: readonly string[], command: string): Selection {
-  if (args.length !== 1) throw badArgs(`${command} command needs one argument, a key or with --prefix a prefix`);
-  const key = keyOf(args[0]!);
+export function selectionOf(flags: Flags, given: string, command: string): Selection {
+  const key = keyOf(given);
   if (flags.bool('prefix'))
     return { range: rangeOfPrefix(key), label: `the prefix ${shownName(key) || '""'}`, hint: '' };
   if (key === '') throw badArgs(`${command} command needs a key that is not empty`);

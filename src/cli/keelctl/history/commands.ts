@@ -1,5 +1,6 @@
 /** Flags and help of the commands that show and take back changes. */
 
+import { exactly } from '../../common/arguments.js';
 import { HISTORY as BACKUP_HISTORY, IDENTITY } from '../../common/backup-flags.js';
 import type { Command } from '../../common/command.js';
 import { flag } from '../../common/flags.js';
@@ -18,6 +19,7 @@ const SOURCE_FLAGS = [
 export const HISTORY: Command = {
   name: 'history',
   use: 'history [options] <key>',
+  args: { ...exactly(1, 'history command needs one argument, a key or with --prefix a prefix'), bytesAt: [0] },
   short: 'Lists the revisions that changed a key or a prefix, newest first',
   long: `The cluster's history reaches back to its last compaction. It has neither times nor users.
 With --snapshot or --backup, the command reads that file or backup, and needs no cluster.`,
@@ -40,6 +42,7 @@ With --snapshot or --backup, the command reads that file or backup, and needs no
 export const DIFF: Command = {
   name: 'diff',
   use: 'diff [options] <key> --from <revision> [--to <revision>]',
+  args: { ...exactly(1, 'diff command needs one argument, a key or with --prefix a prefix'), bytesAt: [0] },
   short: 'Shows how the values of a key or a prefix differ between two revisions',
   long: "Prints a unified diff. JSON is indented, and Kubernetes' protobuf is decoded. Other binary values show their size.",
   isOwn: true,
@@ -56,6 +59,7 @@ export const DIFF: Command = {
 export const UNDO: Command = {
   name: 'undo',
   use: 'undo [options] (<revision> [key] | <revision>..<revision> [key] | <key> --to <revision> | --continue | --abort)',
+  args: { max: 2, bytesAt: [0, 1] },
   short: 'Reverts revisions, or restores a key or a prefix to an earlier state',
   long: `A..B reverts the revisions after A, up to B. The command prints its plan, and asks before it writes. Keys with leases are left alone.
 A key that has changed after the plan, or after the revisions that are reverted, is a conflict: it is left alone, and the exit status is 1.

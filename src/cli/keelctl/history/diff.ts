@@ -23,7 +23,7 @@ const CONTROLS = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 export async function runDiff(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  const selection = selectionOf(flags, args, 'diff');
+  const selection = selectionOf(flags, args[0]!, 'diff');
   const [fromRevision, toRevision] = [revisionFlag(flags, 'from'), revisionFlag(flags, 'to')];
   const isJson = wantsJson(flags);
   checkSourceFlags(flags, fromRevision, '--from REV');

@@ -22,7 +22,7 @@ type Print = (listing: Listing, isPartial: boolean) => Promise<void>;
 
 export async function runHistory(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  const selection = selectionOf(flags, args, 'history');
+  const selection = selectionOf(flags, args[0]!, 'history');
   const only = revisionFlag(flags, 'rev');
   checkFileFlags(flags, only, '--rev REV');
   const isJson = wantsJson(flags);

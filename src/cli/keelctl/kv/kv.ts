@@ -6,6 +6,7 @@ import { bytePrefixEnd } from '../../../client/messages/bytes.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import type { Io } from '../../../tools/terminal/io.js';
 import { bytesOf, keyOf } from '../../../tools/terminal/raw-text.js';
+import { between, exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
@@ -14,21 +15,19 @@ import { flag } from '../../common/flags.js';
 import { parseLeaseId } from '../ids.js';
 import { keyCandidates } from '../lazy.js';
 import { call, callStream } from '../rpc.js';
+import { CONDITION_FLAGS, expectedRevision, writeIf } from './condition.js';
 import { deleteInParts } from './delete-in-parts.js';
 import * as output from './output.js';
 
 const OPEN_END = '\0';
+const NO_VALUE = 'put command needs 1 argument and input from stdin or 2 arguments';
+const NO_RANGE = 'command needs one argument as key and an optional argument as range_end';
 
 /** @returns key and range end, from the arguments and the flags --prefix and --from-key. @throws Fail (128) */
-function rangeOf(flags: Flags, args: readonly string[], command: string): { key: string; rangeEnd: string } {
+function rangeOf(flags: Flags, args: readonly string[]): { key: string; rangeEnd: string } {
   const prefix = flags.bool('prefix');
   const fromKey = flags.bool('from-key');
   if (prefix && fromKey) throw badArgs('`--prefix` and `--from-key` cannot be set at the same time, choose one');
-  const hasTooMany = args.length > 2 && command === 'del';
-  // As in etcdctl, get ignores a third argument.
-  if (args.length === 0 || hasTooMany) {
-    throw badArgs(`${command} command needs one argument as key and an optional argument as range_end`);
-  }
   if (args.length > 1 && (prefix || fromKey)) {
     throw badArgs('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
@@ -44,7 +43,7 @@ const SORT_TARGET: Readonly<Record<string, number>> = { CREATE: 2, KEY: 0, MODIF
 /** @throws Fail */
 export function getRequest(flags: Flags, args: readonly string[]): wire.RangeRequest {
   const request = wire.makeRangeRequest();
-  Object.assign(request, rangeOf(flags, args, 'get'));
+  Object.assign(request, rangeOf(flags, args));
   const consistency = flags.string('consistency');
   if (consistency === 's') request.serializable = true;
   else if (consistency !== 'l') throw new Fail(Exit.BAD_FEATURE, `unknown consistency flag ${quote(consistency)}`);
@@ -108,7 +107,6 @@ async function runGet(context: Context, args: string[]): Promise<void> {
 
 /** @param stdin source of a value that is not in the arguments; null for none. @throws Fail */
 export async function putRequest(flags: Flags, args: readonly string[], stdin: Io | null): Promise<wire.PutRequest> {
-  if (args.length === 0) throw badArgs('put command needs 1 argument and input from stdin or 2 arguments');
   const request = wire.makePutRequest();
   request.key = keyOf(args[0]!);
   request.ignoreValue = flags.bool('ignore-value');
@@ -120,7 +118,7 @@ export async function putRequest(flags: Flags, args: readonly string[], stdin: I
   else {
     const value = stdin === null ? null : await stdin.readAll();
     if (value === null || value.length === 0) {
-      throw badArgs('put command needs 1 argument and input from stdin or 2 arguments');
+      throw badArgs(NO_VALUE);
     }
     request.value = value;
   }
@@ -143,15 +141,28 @@ async function grantLease(context: Context): Promise<bigint> {
 }
 
 async function runPut(context: Context, args: string[]): Promise<void> {
+  const expected = expectedRevision(context.flags);
   const request = await putRequest(context.flags, args, context.io);
-  if (context.flags.changed('ttl')) request.lease = await grantLease(context);
-  context.printer.print(output.PUT, await orFail(call(context, wire.KV.Put, request, 'write')));
+  const hasOwnLease = context.flags.changed('ttl');
+  if (hasOwnLease) request.lease = await grantLease(context);
+  try {
+    const reply =
+      expected === null
+        ? call(context, wire.KV.Put, request, 'write')
+        : writeIf<wire.PutResponse>(context, request.key, expected, wire.makeRequestOp(wire.OpKind.PUT, request));
+    context.printer.print(output.PUT, await orFail(reply));
+  } catch (err) {
+    // The lease has no key, and expires by itself if this fails.
+    if (hasOwnLease && err instanceof Fail && err.exitCode === Exit.CONDITION_FAILED)
+      await call(context, wire.Lease.LeaseRevoke, { id: request.lease }, 'write').catch(() => {});
+    throw err;
+  }
 }
 
 /** @throws Fail */
 export function delRequest(flags: Flags, args: readonly string[]): wire.DeleteRangeRequest {
   const request = wire.makeDeleteRangeRequest();
-  Object.assign(request, rangeOf(flags, args, 'del'));
+  Object.assign(request, rangeOf(flags, args));
   request.prevKv = flags.bool('prev-kv');
   return request;
 }
@@ -161,6 +172,16 @@ const RANGE_WARNING_MS = 2000;
 
 async function runDel(context: Context, args: string[]): Promise<void> {
   const request = delRequest(context.flags, args);
+  const expected = expectedRevision(context.flags);
+  if (expected !== null) {
+    if (request.rangeEnd !== '' || context.flags.bool('in-parts'))
+      throw badArgs('a condition applies to one key, not to a range or `--in-parts`; use `txn` for a range');
+    const op = wire.makeRequestOp(wire.OpKind.DELETE_RANGE, request);
+    return context.printer.print(
+      output.DELETE_RANGE,
+      await writeIf<wire.DeleteRangeResponse>(context, request.key, expected, op),
+    );
+  }
   if (args.length > 1 && !context.flags.bool('range')) {
     context.io.err(
       `Warning: Keys between ${quote(args[0]!)} and ${quote(args[1]!)} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
@@ -174,7 +195,6 @@ async function runDel(context: Context, args: string[]): Promise<void> {
 }
 
 async function runCompaction(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('compaction command needs 1 argument');
   const revision = parseInteger(args[0]!, 10, 'ParseInt');
   if (typeof revision === 'string') throw new Fail(Exit.ERROR, revision);
   const request = { revision: Number(revision), physical: context.flags.bool('physical') };
@@ -185,6 +205,7 @@ async function runCompaction(context: Context, args: string[]): Promise<void> {
 export const GET: Command = {
   name: 'get',
   use: 'get [options] <key> [range_end]',
+  args: { min: [1, `get ${NO_RANGE}`], max: 2, bytesAt: [0, 1] },
   short: 'Gets the key or a range of keys',
   flags: [
     { ...flag('consistency', 'string', 'l', 'Linearizable(l) or Serializable(s)'), choices: ['l', 's'] },
@@ -216,6 +237,7 @@ export const GET: Command = {
 export const PUT: Command = {
   name: 'put',
   use: 'put [options] <key> <value> (<value> can also be given from stdin)',
+  args: { min: [1, NO_VALUE], max: 2, bytesAt: [0, 1] },
   short: 'Puts the given key into the store',
   long: `Puts the given key into the store.
 
@@ -240,6 +262,7 @@ will store the content of the file to <key>.`,
     flag('ignore-value', 'bool', 'false', 'updates the key using its current value'),
     flag('ignore-lease', 'bool', 'false', 'updates the key using its current lease'),
     flag('ttl', 'string', '', 'attach the key to a new lease that expires after this time, such as 30s or 2h'),
+    ...CONDITION_FLAGS,
   ],
   suggestFor: 'set',
   candidates: keyCandidates,
@@ -249,6 +272,7 @@ will store the content of the file to <key>.`,
 export const DEL: Command = {
   name: 'del',
   use: 'del [options] <key> [range_end]',
+  args: { ...between(1, 2, `del ${NO_RANGE}`), bytesAt: [0, 1] },
   short: 'Removes the specified key or range of keys [key, range_end)',
   flags: [
     flag('prefix', 'bool', 'false', 'delete keys with matching prefix'),
@@ -261,6 +285,7 @@ export const DEL: Command = {
       'false',
       'delete a large range with several requests, and show the progress; this is not atomic',
     ),
+    ...CONDITION_FLAGS,
   ],
   suggestFor: 'rm',
   candidates: keyCandidates,
@@ -271,6 +296,7 @@ export const COMPACTION: Command = {
   name: 'compaction',
   aliases: ['compact'],
   use: 'compaction [options] <revision>',
+  args: exactly(1, 'compaction command needs 1 argument'),
   short: 'Compacts the event history in etcd',
   flags: [flag('physical', 'bool', 'false', "'true' to wait for compaction to physically remove all old revisions")],
   run: runCompaction,

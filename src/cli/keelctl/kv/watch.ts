@@ -3,6 +3,9 @@ import * as wire from '../../../base/wire/index.js';
 import type { Watch, WatchBatch, WatchOptions } from '../../../client/index.js';
 import { KeelError } from '../../../client/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
+import { nextLine, withoutLineEnd } from '../../../tools/terminal/lines.js';
+import { bytesOf } from '../../../tools/terminal/raw-text.js';
+import { checkArguments } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { statusText } from '../../common/context.js';
@@ -16,20 +19,24 @@ import { splitWords } from './words.js';
 const BAD_NUMBER = 'bad number of arguments';
 const NO_COMMAND = 'bad number of arguments (found separator --, but no commands)';
 const CONFLICT = 'bad number of arguments (found conflicting environment key)';
-const END_CONFLICT = 'bad number of arguments (found conflicting environment range end key)';
 
 const EXCLUSIVE = '`range_end` and `--prefix` are mutually exclusive';
 
 /** A parsed watch command. */
 interface Request {
-  readonly key: string;
+  readonly key: Buffer;
   readonly options: WatchOptions;
   /** Program to run for each event; empty for none. */
   readonly exec: readonly string[];
 }
 
 async function runWatch(context: Context, args: string[]): Promise<void> {
-  if (context.flags.bool('interactive')) return runInteractive(context);
+  if (context.flags.bool('interactive')) {
+    const hasFlags = WATCH.flags!.some(({ name }) => name !== 'interactive' && context.flags.changed(name));
+    if (args.length > 0 || hasFlags)
+      throw badArgs('watch -i takes keys, their flags and commands only in its lines, such as `watch KEY --prefix`');
+    return runInteractive(context);
+  }
   const { dash } = context;
   const [words, exec] = dash < 0 ? [args, []] : [args.slice(0, dash), args.slice(dash)];
   if (dash >= 0 && exec.length === 0) throw badArgs(NO_COMMAND);
@@ -47,7 +54,7 @@ function withEnvironment(words: readonly string[], env: NodeJS.ProcessEnv): stri
   const end = env.ETCDCTL_WATCH_RANGE_END ?? '';
   if (key === '') {
     if (words.length === 0) throw badArgs(BAD_NUMBER);
-    if (end !== '' && words.length > 1) throw badArgs(END_CONFLICT);
+    if (end !== '') throw badArgs(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${quote(end)}`);
     return [...words];
   }
   if (words.length > 0) throw badArgs(CONFLICT);
@@ -55,7 +62,7 @@ function withEnvironment(words: readonly string[], env: NodeJS.ProcessEnv): stri
 }
 
 function makeRequest(words: readonly string[], exec: readonly string[], flags: Flags): Request {
-  const key = words[0]!;
+  const key = bytesOf(words[0]!);
   const options: { -readonly [K in keyof WatchOptions]: WatchOptions[K] } = {
     startRevision: flags.int('rev'),
     prevKv: flags.bool('prev-kv'),
@@ -64,7 +71,7 @@ function makeRequest(words: readonly string[], exec: readonly string[], flags: F
   if (flags.bool('prefix')) {
     if (words.length > 1) throw badArgs(EXCLUSIVE);
     options.prefix = true;
-  } else if (words.length === 2) options.rangeEnd = words[1]!;
+  } else if (words.length === 2) options.rangeEnd = bytesOf(words[1]!);
   return { key, options, exec };
 }
 
@@ -136,15 +143,16 @@ async function runInteractive(context: Context): Promise<void> {
   const running: Watch[] = [];
   let failure: unknown = null;
   try {
-    for await (const text of context.io.lines()) {
+    for (let text = await nextLine(context.io); text !== null; text = await nextLine(context.io)) {
       if (failure !== null) throw failure;
       if (!text.endsWith('\n')) break;
-      const words = splitWords(text);
-      if (words[0] === 'progress') {
+      const line = withoutLineEnd(text);
+      const words = splitWords(line);
+      if (words[0] === 'progress' && words.length === 1) {
         running[0]?.requestProgress();
         continue;
       }
-      const request = parseInteractive(context, text.slice(0, -1), words);
+      const request = parseInteractive(context, line, words);
       if (request === null) continue;
       const watch = context.client.watch(request.key, request.options);
       running.push(watch);
@@ -155,7 +163,10 @@ async function runInteractive(context: Context): Promise<void> {
         },
       );
     }
-    throw new Fail(Exit.INVALID_INPUT, 'error reading watch request line: EOF');
+    throw new Fail(
+      Exit.INVALID_INPUT,
+      'standard input has ended, but watch -i needs it open for as long as it watches',
+    );
   } catch (err) {
     // Closing the client ends the watches, which should not be reported.
     ending.add(context);
@@ -170,6 +181,7 @@ function parseInteractive(context: Context, line: string, words: string[]): Requ
     return null;
   };
   if (words.length === 0) return wrong('watch and progress supported', ':');
+  if (words[0] === 'progress') return wrong(`unexpected argument ${quote(words[1]!)}`);
   if (words[0] !== 'watch') return wrong('only support watch');
   if (words.length === 1 && (context.io.env.ETCDCTL_WATCH_KEY ?? '') === '') {
     return wrong('command type or key is not provided');
@@ -177,11 +189,12 @@ function parseInteractive(context: Context, line: string, words: string[]): Requ
   const flags = new Flags(WATCH.flags ?? []);
   try {
     const { args, dash } = flags.parse(words.slice(1));
+    checkArguments(WATCH, { args, dash });
     const [keys, exec] = dash < 0 ? [args, []] : [args.slice(0, dash), args.slice(dash)];
     if (dash >= 0 && exec.length === 0) throw badArgs(NO_COMMAND);
     return makeRequest(withEnvironment(keys, context.io.env), exec, flags);
   } catch (err) {
-    if (err instanceof Fail && (err.text === BAD_NUMBER || err.text === EXCLUSIVE)) return wrong(err.text);
+    if (err instanceof Fail && err.text !== NO_COMMAND && err.text !== CONFLICT) return wrong(err.message);
     // As in etcdctl, an invalid flag ends the command.
     if (err instanceof FlagError || err instanceof HelpRequested) throw badArgs(err.message);
     throw err;
@@ -191,6 +204,7 @@ function parseInteractive(context: Context, line: string, words: string[]): Requ
 export const WATCH: Command = {
   name: 'watch',
   use: 'watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
+  args: { max: 2, bytesAt: [0, 1], endsAtDash: true },
   short: 'Watches events stream on keys or prefixes',
   flags: [
     flag('interactive', 'bool', 'false', 'Interactive mode', 'i'),

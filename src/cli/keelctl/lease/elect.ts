@@ -1,7 +1,7 @@
 import * as wire from '../../../base/wire/index.js';
 import { Session } from '../../../client/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
-import { keyOf } from '../../../tools/terminal/raw-text.js';
+import { bytesOf, keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
 import type { Interruption } from '../interruption.js';
@@ -12,9 +12,6 @@ import { holdUntilInterrupted, TTL_DEFAULT } from './hold.js';
 
 /** Campaigns until interrupted, or prints the leaders with -l. */
 export async function runElect(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1 && args.length !== 2) {
-    throw badArgs('elect takes one election name argument and an optional proposal argument');
-  }
   const [name, proposal] = args as [string, string | undefined];
   void context.client;
   const listen = context.flags.bool('listen');

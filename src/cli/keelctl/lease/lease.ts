@@ -3,6 +3,7 @@ import { parseInteger } from '../../../base/go/strconv.js';
 import * as wire from '../../../base/wire/index.js';
 import type { KeelError } from '../../../client/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
 import { errorText, orFail } from '../../common/context.js';
@@ -16,7 +17,6 @@ import { call } from '../rpc.js';
 const { Lease } = wire;
 
 async function runGrant(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('lease grant command needs TTL argument');
   const ttl = parseInteger(args[0]!, 10, 'ParseInt');
   if (typeof ttl === 'string') throw badArgs(`bad TTL (${ttl})`);
   const reply = await call(context, Lease.LeaseGrant, { ttl: Number(ttl) }, 'write').catch((err: unknown) => {
@@ -26,7 +26,6 @@ async function runGrant(context: Context, args: string[]): Promise<void> {
 }
 
 async function runRevoke(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('lease revoke command needs 1 argument');
   const id = parseLeaseId(args[0]!);
   const reply = await call(context, Lease.LeaseRevoke, { id }, 'write').catch((err: unknown) => {
     throw err instanceof Fail ? err : new Fail(Exit.ERROR, `failed to revoke lease (${errorText(err)})`);
@@ -35,7 +34,6 @@ async function runRevoke(context: Context, args: string[]): Promise<void> {
 }
 
 async function runTimeToLive(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('lease timetolive command needs lease ID as argument');
   const id = parseLeaseId(args[0]!);
   const keys = context.flags.bool('keys');
   const reply = await orFail(call(context, Lease.LeaseTimeToLive, { id, keys }, 'read'), Exit.BAD_CONNECTION);
@@ -47,7 +45,6 @@ async function runList(context: Context): Promise<void> {
 }
 
 async function runKeepAlive(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('lease keep-alive command needs lease ID as argument');
   const id = parseLeaseId(args[0]!);
   if (context.flags.bool('once')) {
     context.printer.print(KEPT, await orFail(context.client.lease.keepAliveOnce(id), Exit.BAD_CONNECTION));
@@ -136,11 +133,24 @@ export const LEASE: Command = {
   use: 'lease <subcommand>',
   short: 'Lease related commands',
   commands: [
-    { name: 'grant', use: 'grant <ttl>', short: 'Creates leases', run: runGrant },
-    { name: 'revoke', use: 'revoke <leaseID>', short: 'Revokes leases', run: runRevoke },
+    {
+      name: 'grant',
+      use: 'grant <ttl>',
+      args: exactly(1, 'lease grant command needs TTL argument'),
+      short: 'Creates leases',
+      run: runGrant,
+    },
+    {
+      name: 'revoke',
+      use: 'revoke <leaseID>',
+      args: exactly(1, 'lease revoke command needs 1 argument'),
+      short: 'Revokes leases',
+      run: runRevoke,
+    },
     {
       name: 'timetolive',
       use: 'timetolive <leaseID> [options]',
+      args: exactly(1, 'lease timetolive command needs lease ID as argument'),
       short: 'Get lease information',
       flags: [flag('keys', 'bool', 'false', 'Get keys attached to this lease')],
       run: runTimeToLive,
@@ -149,6 +159,7 @@ export const LEASE: Command = {
     {
       name: 'keep-alive',
       use: 'keep-alive [options] <leaseID>',
+      args: exactly(1, 'lease keep-alive command needs lease ID as argument'),
       short: 'Keeps leases alive (renew)',
       flags: [
         flag(

@@ -1,12 +1,10 @@
 import { quote } from '../../../base/go/quote.js';
-import { badArgs } from '../../../tools/terminal/fail.js';
 import type { Context } from '../../common/context.js';
 import { runUnderLock } from '../child/under-lock.js';
 import { hold, holdUntilInterrupted, TTL_DEFAULT } from './hold.js';
 
 /** Holds a lock while a command runs, and exits with its status. Without a command, holds the lock until interrupted. */
 export async function runLock(context: Context, args: string[]): Promise<void> {
-  if (args.length === 0) throw badArgs('lock takes a lock name argument and an optional command to execute');
   const [name, ...command] = args as [string, ...string[]];
   const ttl = context.flags.int('ttl');
   const claim = { name, value: '', ttl: ttl > 0 ? ttl : TTL_DEFAULT, lostText: 'session expired' };

@@ -10,7 +10,6 @@ import { LIMIT_OUTPUT, memberName, shownText } from './output.js';
 const FORMATS = ['simple', 'table', 'json'];
 
 export async function runLimitSet(context: Context, args: string[]): Promise<void> {
-  if (args.length === 0) throw badArgs('limit set needs a limit, such as user:ann=100 or address:10.0.0.7=0');
   mustParse(args, parseLimit);
   const forMs = context.flags.duration('for');
   if (forMs <= 0) throw badArgs('--for must be above 0; for a limit without an end, give the members --client-limits');
@@ -18,13 +17,11 @@ export async function runLimitSet(context: Context, args: string[]): Promise<voi
 }
 
 export async function runLimitRemove(context: Context, args: string[]): Promise<void> {
-  if (args.length === 0) throw badArgs('limit remove needs a client, such as user:ann or address:10.0.0.7');
   mustParse(args, parseClient);
   await change(context, { remove: args });
 }
 
-export async function runLimitList(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('limit list takes no arguments');
+export async function runLimitList(context: Context): Promise<void> {
   for (const member of await askAndPrint(context, {}))
     context.io.err(`${memberName(member)} is not listed: ${member.error}\n`);
 }

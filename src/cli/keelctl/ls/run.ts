@@ -1,7 +1,6 @@
 import * as wire from '../../../base/wire/index.js';
 import { KeyReader } from '../../../tools/keys/key-reader.js';
 import { rangeOfPrefix } from '../../../tools/keys/ranges.js';
-import { badArgs } from '../../../tools/terminal/fail.js';
 import { keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Candidates } from '../../common/command.js';
 import type { Context } from '../../common/context.js';
@@ -25,7 +24,6 @@ async function* entriesBelow(context: Context, prefix: string): AsyncGenerator<E
 }
 
 export async function runLs(context: Context, args: string[]): Promise<void> {
-  if (args.length > 1) throw badArgs('ls command takes at most one argument, a prefix');
   const output = outputOf({ isTerminal: context.io.screen !== undefined });
   const batches: Entry[][] = [];
   for await (const batch of entriesBelow(context, keyOf(args[0] ?? ''))) {

@@ -13,7 +13,6 @@ const BATCH_KEYS = 1000;
 
 /** Copies all keys to another cluster, then all changes, until interrupted. Prints the number of keys every 30 s. */
 export async function runMakeMirror(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('make-mirror takes one destination argument');
   const { flags } = context;
   const destination = connect(context.clientOptions({ endpoint: args[0]!, prefix: 'dest-' }));
   void context.client;

@@ -13,11 +13,10 @@ const REFRESH_MS = 2000;
 /** Moves the cursor to the top left, and erases the screen. */
 const CLEAR = '\x1b[H\x1b[J';
 
-export async function runTop(context: Context, args: string[]): Promise<void> {
+export async function runTop(context: Context): Promise<void> {
   const { flags, io } = context;
   const limit = flags.int('limit');
   const sort = flags.string('sort');
-  if (args.length > 0) throw badArgs('top command takes no arguments');
   if (limit < 1 || limit > TOP_LIMIT_MAX) throw badArgs(`--limit must be between 1 and ${TOP_LIMIT_MAX}`);
   if (!Object.hasOwn(TOP_SORTS, sort)) throw badArgs(`--sort must be one of ${Object.keys(TOP_SORTS).join(', ')}`);
   const { screen } = io;

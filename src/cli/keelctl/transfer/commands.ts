@@ -1,13 +1,15 @@
 /** Flags and help of the commands that move keys out and in as text. */
 
 import { FORMATS } from '../../../tools/transfer/formats/names.js';
+import { exactly } from '../../common/arguments.js';
 import type { Command } from '../../common/command.js';
-import { flag } from '../../common/flags.js';
+import { flag, keyFlag } from '../../common/flags.js';
 import { keyCandidates, lazy } from '../lazy.js';
 
 export const EXPORT: Command = {
   name: 'export',
   use: 'export [options] <prefix>',
+  args: { ...exactly(1, 'export command needs one argument, a prefix; "" takes all keys'), bytesAt: [0] },
   short: 'Writes the keys below a prefix as JSON Lines',
   long: 'All keys are of one revision, and in key order. The prefix "" exports the whole store.',
   isOwn: true,
@@ -24,6 +26,7 @@ export const EXPORT: Command = {
 export const IMPORT: Command = {
   name: 'import',
   use: 'import [options] [file]',
+  args: { max: 1 },
   short: 'Puts the keys of a file or of standard input',
   long: `Reads the output of export, of "get -w json" and of "consul kv export", and a flat map in JSON or YAML.
 It checks the whole file first, skips equal keys, and deletes nothing. A file that fits into one transaction is imported atomically.`,
@@ -32,12 +35,7 @@ It checks the whole file first, skips equal keys, and deletes nothing. A file th
   flags: [
     flag('overwrite', 'bool', 'false', 'Overwrite the keys that have another value'),
     flag('dry-run', 'bool', 'false', 'Print the plan, and write nothing'),
-    flag(
-      'replace-prefix',
-      'string',
-      '',
-      'Replace a prefix of the keys, as OLD=NEW; write \\= for an = within a prefix',
-    ),
+    keyFlag('replace-prefix', '', 'Replace a prefix of the keys, as OLD=NEW; write \\= for an = within a prefix'),
     flag('drop-leases', 'bool', 'false', 'Import the keys that had a lease as permanent keys'),
     {
       ...flag('format', 'string', '', `Format of the file: ${FORMATS.join(', ')}; by default, its content decides`),

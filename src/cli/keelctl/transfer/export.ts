@@ -20,7 +20,6 @@ const RECORD_END = '}\n';
 
 export async function runExport(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
-  if (args.length !== 1) throw badArgs('export command needs one argument, a prefix; "" takes all keys');
   const path = flags.changed('output') ? flags.string('output') : '-';
   if (path === '') throw badArgs('empty string is passed to --output option');
   // The output is JSON in any case, but other formats are refused.

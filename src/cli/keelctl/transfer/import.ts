@@ -59,8 +59,7 @@ export async function runImport(context: Context, args: string[]): Promise<void>
 
 function pathOf({ io, needsPassword }: Context, args: readonly string[]): string {
   const isTyped = io.hidden !== undefined;
-  if (args.length > 1 || (args.length === 0 && isTyped))
-    throw badArgs('import command needs one file, or its content on standard input');
+  if (args.length === 0 && isTyped) throw badArgs('import command needs one file, or its content on standard input');
   const [path = '-'] = args;
   if ((path === '-' || path === '/dev/stdin') && needsPassword && !isTyped)
     throw badArgs('standard input cannot carry both the password and the keys; name a file, or set ETCDCTL_PASSWORD');

@@ -28,7 +28,6 @@ export interface Question {
 export async function runUsage(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
   const [depth, limit] = [flags.int('depth'), flags.int('limit')];
-  if (args.length > 1) throw badArgs('usage command takes at most one argument, a prefix');
   if (depth < 1) throw badArgs('--depth must be at least 1');
   if (limit < 1 || limit > LIMIT_MAX) throw badArgs(`--limit must be between 1 and ${LIMIT_MAX}`);
   // The printer would refuse it only after all keys are read.

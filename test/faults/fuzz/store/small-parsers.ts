@@ -107,7 +107,10 @@ const PARSERS: readonly Parser[] = [
     parse: (text) => typeof parseTokenOptions(text) !== 'string',
   },
   { examples: ['{"alg":"HS256"}\n{"username":"a","revision":1,"exp":5}'], parse: identifies },
-  { examples: [`put "a\\x00\\u00e4\\U0001f600\\101\\n" 'b c' d`], parse: (text) => splitWords(text).length > 0 },
+  {
+    examples: [`put "a\\x00\\u00e4\\U0001f600\\101\\n" 'b c' d`],
+    parse: (text) => accepts(Fail, () => splitWords(text)),
+  },
   {
     examples: ['mod("a") > "0"', 'val(`a`) != "b\\t"', 'lease("a") = "1f"'],
     parse: (text) =>

@@ -77,5 +77,5 @@ function keysOf(flags: Flags, args: readonly string[]): Selection {
   if (flags.bool('all')) throw badArgs('give a key or --all, not both');
   if (args[0] === '')
     throw badArgs('undo command needs a revision, key or prefix that is not empty; --all takes the whole store');
-  return selectionOf(flags, args, 'undo');
+  return selectionOf(flags, args[0]!, 'undo');
 }
