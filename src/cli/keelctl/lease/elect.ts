@@ -1,7 +1,7 @@
 import * as wire from '../../../base/wire/index.js';
 import { Session } from '../../../client/index.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
-import { bytesOf, keyOf } from '../../../tools/terminal/raw-text.js';
+import { keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
 import type { Interruption } from '../interruption.js';
