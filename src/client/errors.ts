@@ -113,6 +113,8 @@ export interface KeelErrorDetail {
   readonly cause?: unknown;
   readonly compactRevision?: number;
   readonly mayHaveHappened?: boolean;
+  readonly key?: string;
+  readonly modRevision?: number;
 }
 
 /**
@@ -133,6 +135,10 @@ export class KeelError extends Error {
    * connection: a write may have been applied, or may still be.
    */
   readonly mayHaveHappened: boolean;
+  /** The key that the error is about, without the prefix of the namespace. */
+  readonly key: string | undefined;
+  /** With ERR_INVALID_VALUE for a stored value: the revision of that value, which can guard its replacement. */
+  readonly modRevision: number | undefined;
 
   constructor(code: ErrorCode | (string & {}), message: string, detail: KeelErrorDetail = {}) {
     super(message, detail.cause === undefined ? undefined : { cause: detail.cause });
@@ -140,6 +146,8 @@ export class KeelError extends Error {
     this.grpcCode = detail.grpcCode ?? GrpcCode.UNKNOWN;
     this.compactRevision = detail.compactRevision ?? 0;
     this.mayHaveHappened = detail.mayHaveHappened ?? false;
+    this.key = detail.key;
+    this.modRevision = detail.modRevision;
   }
 
   /** @internal takes the stack of `origin`, made when the program called; its own shows only the connection's events */
