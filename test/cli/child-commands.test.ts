@@ -67,6 +67,14 @@ describe('a command under a lock', needsSystem('linux'), () => {
     await untilPasses(async () => expect(run.said.err).toContain('the lock "revoked" was lost'));
   });
 
+  test('gets the key and the fencing token of its own lock, also inside another lock', async () => {
+    const show = 'echo $(dirname $ETCD_LOCK_KEY) $ETCD_LOCK_REV';
+    const inner = `"$0" "$1" --endpoints=${cluster.endpoints} --command-timeout=60s lock inner -- sh -c '${show}'`;
+    const run = start('lock', 'outer', '--', 'sh', '-c', `${show}; ${inner}`, process.execPath, keelctlProgram);
+    expect(await run.status).toBe(0);
+    await untilPasses(async () => expect(run.said.out).toMatch(/^outer (\d+)\ninner (?!\1\n)\d+\n$/));
+  });
+
   test('is killed if it ignores SIGTERM after the key was deleted', async () => {
     const run = start('lock', 'deleted', '--', 'sh', '-c', `sh -c 'trap "touch told" TERM; . ./work'; true`);
     await run.untilStarted();

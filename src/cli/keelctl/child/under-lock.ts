@@ -24,8 +24,7 @@ export async function runUnderLock(
   env: NodeJS.ProcessEnv,
   { key, revision, ttl, lost }: Holding,
 ): Promise<Fail | null> {
-  // Existing variables win, as in etcdctl, where Go uses the last of duplicate entries.
-  const { pid, ended } = startChild(command, { ETCD_LOCK_KEY: `${key}`, ETCD_LOCK_REV: `${revision}`, ...env });
+  const { pid, ended } = startChild(command, { ...env, ETCD_LOCK_KEY: `${key}`, ETCD_LOCK_REV: `${revision}` });
   if (pid === undefined) return ended;
   const origin = originOf(pid, `ETCD_LOCK_KEY=${key}`);
   const family = new Family(origin);
