@@ -127,8 +127,10 @@ test('a password is not taken from a closed input, nor from a part of the input'
   }
   expect((await run('--user ann get k')).err).toContain('standard input has ended before the password');
   expect((await run('user list')).out).toBe('ann\n');
-  // etcd's own tests give an empty line.
-  for (const stdin of ['\n', 'new', 'new\r\nnew\r\n'])
+  // A change to an empty password would lock the user out. etcd's own tests add a user with one.
+  expect((await run('user passwd ann --interactive=false', { stdin: '\n' })).err).toContain('empty password');
+  expect((await run('user add bob --interactive=false', { stdin: '\n' })).code).toBe(0);
+  for (const stdin of ['new', 'new\r\nnew\r\n'])
     expect((await run('user passwd ann --interactive=false', { stdin })).code).toBe(0);
 });
 

@@ -95,6 +95,7 @@ async function runList(context: Context): Promise<void> {
 async function runPasswd(context: Context, args: string[]): Promise<void> {
   const name = args[0]!;
   const password = await newPassword(context, name);
+  if (password === '') throw badArgs(`empty password: ${name} could no longer log in`);
   const reply = await orFail(call(context, Auth.UserChangePassword, { name, password }, 'write'));
   const simple = (): string => 'Password updated\n';
   context.printer.print({ codec: wire.AuthUserChangePasswordResponse, simple, fields: NO_FIELDS }, reply);
