@@ -43,6 +43,19 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
       },
     ],
     [
+      'a crash, a cut and compactions (S3, S5)',
+      {
+        seed: 1,
+        login: 'simple',
+        programs: ['history', 'paging'],
+        steps: [
+          { kind: 'crash', at: 2000, forMs: 4000, who: 0 },
+          { kind: 'cut', at: 4000, forMs: 5000, who: 1 },
+          ...[5000, 8000].map((at) => ({ kind: 'compact', at, forMs: 0, who: 0 }) as const),
+        ],
+      },
+    ],
+    [
       'a NAT, shutdowns, and a member that is cut off behind a load balancer (C10, C11, C12)',
       {
         seed: 1,

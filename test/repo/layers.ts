@@ -68,6 +68,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'keel-client',
     'namespace',
     'concurrency values',
+    'past',
     'recipe-parts',
     'services',
     'calls',

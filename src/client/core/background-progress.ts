@@ -15,7 +15,7 @@ const PROBE_TIMEOUT_MS = 30_000;
  * (etcd-io/etcd#15220). Before 3.4.31 and 3.5.13, one request can block the answers to all later ones (etcd-io/etcd#17507).
  * Keel reports the version of an etcd with both fixes. Pre-releases do not count.
  */
-function hasReliableProgress(version: string): boolean {
+export function hasReliableProgress(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = /^\d+\.\d+\.\d+$/.test(version) ? version.split('.').map(Number) : [];
   if (major !== 3) return major > 3;
   return minor > 5 || (minor === 5 && patch >= 13) || (minor === 4 && patch >= 31);

@@ -45,7 +45,7 @@ export class OneStream implements Call, ConnectionUser {
     return this;
   }
 
-  /** Allows `send` after the first request. Call it in the turn of `start`. */
+  /** Allows `send` after the first request, and lets a member without a leader end the stream. Call it in the turn of `start`. */
   keepOpen(): this {
     this.#staysOpen = true;
     return this;
@@ -117,7 +117,7 @@ export class OneStream implements Call, ConnectionUser {
     this.#inUse = endpoint;
     const stream = endpoints.use(endpoint, this).stream(
       this.#path,
-      { timeoutMs: 0, metadata: callMetadata(tokens, false) },
+      { timeoutMs: 0, metadata: callMetadata(tokens, this.#staysOpen) },
       {
         message: (reply) => {
           this.#hasReplied = true;

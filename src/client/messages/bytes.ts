@@ -40,6 +40,16 @@ export function quoted(key: Bytes): string {
 /** The range end that stands for "to the end of the key space". */
 export const OPEN_END = '\0';
 
+/** Keys from `start` up to, but without, `end`, as the wire's latin1 strings; null is no end. */
+export interface KeySpan {
+  readonly start: string;
+  readonly end: string | null;
+}
+
+export function onWire({ start, end }: KeySpan): { key: string; rangeEnd: string } {
+  return { key: start, rangeEnd: end ?? OPEN_END };
+}
+
 /** As prefixEnd, for the wire's latin1 strings. */
 export function bytePrefixEnd(prefix: string): string {
   for (let i = prefix.length - 1; i >= 0; i--) {

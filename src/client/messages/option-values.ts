@@ -61,6 +61,11 @@ export const COUNT: Rule = {
   guess: useDefault,
 };
 
+/** A limit that may come from a query string, where an empty field means the default. Its sender should learn of a mistake. */
+export function countOr(byDefault: number): Rule {
+  return { ...COUNT, read: (value) => (value === '' ? byDefault : COUNT.read(value)), guess: refuse };
+}
+
 const SWITCH: Rule = { wanted: 'true or false', read: switchOf, guess: Boolean };
 
 /** `get('', { prefix: 'app/' })` must not read all keys. */
@@ -103,6 +108,12 @@ const RULES: Rules = {
   maxRequestBytes: SIZE,
   maxReceiveBytes: SIZE,
   pageSize: COUNT,
+  reverse: CLEAR_SWITCH,
+  onInvalid: {
+    wanted: 'a function',
+    read: (value) => (typeof value === 'function' ? value : undefined),
+    guess: refuse,
+  },
   balance: {
     wanted: 'round-robin or pinned',
     read: (value) => (value === 'round-robin' || value === 'pinned' ? value : undefined),

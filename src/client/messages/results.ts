@@ -104,7 +104,7 @@ export function toHeader(header: wire.ResponseHeader | null): Header {
 }
 
 /** @param cut length of the namespace's prefix, here and below */
-function toKeyValue(kv: wire.KeyValue, cut: number): KeyValue {
+export function toKeyValue(kv: wire.KeyValue, cut: number): KeyValue {
   return withJson({
     key: fromKey(kv.key.slice(cut)),
     value: kv.value,

@@ -18,16 +18,18 @@ export interface ScanOptions extends CallOptions {
   readonly pageSize?: number | undefined;
 }
 
-const readOptions = optionsOf<ScanOptions>(
-  'scan',
-  { ...CALL_NAMES, revision: true, rangeEnd: true, keysOnly: true, pageSize: true },
-  { ...CALL_ALIASES, rev: 'revision', limit: 'pageSize', batchSize: 'pageSize', end: 'rangeEnd' },
-);
+export const SCAN_NAMES = { ...CALL_NAMES, revision: true, rangeEnd: true, keysOnly: true, pageSize: true } as const;
+export const SCAN_ALIASES = { ...CALL_ALIASES, rev: 'revision', batchSize: 'pageSize', end: 'rangeEnd' };
+
+const readOptions = optionsOf<ScanOptions>('scan', SCAN_NAMES, {
+  ...SCAN_ALIASES,
+  limit: 'get(prefix, { prefix: true, limit })',
+});
 
 const PAGE_BYTES = 4 * 1024 * 1024;
 /** The first page is small, since the size of the values is not known yet. */
 const FIRST_PAGE_KEYS = 16;
-const PAGE_KEYS_MAX = 10_000;
+export const PAGE_KEYS_MAX = 10_000;
 
 /**
  * Yields the keys with a prefix in pages, all at one revision. There is at least one page. The first is a call of its own,

@@ -4,12 +4,14 @@ import type { GuardOptions } from '../messages/guard.js';
 import { GUARD_ALIASES } from '../messages/guard.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from '../messages/option-names.js';
 import type { Header, PutResult } from '../messages/results.js';
-import type { ScanOptions } from '../recipe-parts/scan.js';
-import { scan } from '../recipe-parts/scan.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { WriteOptions } from '../services/kv.js';
 import type { Format } from './formats.js';
 import { roundTrip } from './formats.js';
+import type { History, HistoryOptions } from './history.js';
+import { history } from './history.js';
+import type { EntriesOptions, Page, PageOptions } from './listings.js';
+import { entries, page } from './listings.js';
 import { LiveMap } from './live-map.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
@@ -107,11 +109,18 @@ export class Values<Out, In = Out> {
   }
 
   /** Yields the keys with a prefix and their values, read in pages at one revision. */
-  entries(prefix: Bytes = '', options?: Omit<ScanOptions, 'keysOnly'>): AsyncGenerator<[string, Out]> {
-    return scan<[string, Out]>(this.#client, prefix, options, async ({ key, value }) => [
-      `${key}`,
-      await this.#format.decode(key, value),
-    ]);
+  entries(prefix: Bytes = '', options?: EntriesOptions): AsyncGenerator<[string, Out]> {
+    return entries(this.#client, this.#format, prefix, options);
+  }
+
+  /** Reads one page of the keys with a prefix. Its `cursor` leads to the next page. */
+  page(prefix: Bytes = '', options?: PageOptions): Promise<Page<Out>> {
+    return page(this.#client, this.#format, prefix, options);
+  }
+
+  /** Reads the writes and deletions of a key, newest first, as far as they are not compacted. */
+  history(key: Bytes, options?: HistoryOptions): Promise<History<Out>> {
+    return history(this.#client, this.#format, key, options);
   }
 
   /** Reads the keys with a prefix into a map that follows them until it is closed, or until the signal. */

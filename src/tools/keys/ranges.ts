@@ -1,10 +1,9 @@
+import type { KeySpan } from '../../client/messages/bytes.js';
 import { bytePrefixEnd } from '../../client/messages/bytes.js';
 
-/** Keys from `start` up to, but without, `end`; null is no end. */
-export interface KeyRange {
-  readonly start: string;
-  readonly end: string | null;
-}
+export { onWire } from '../../client/messages/bytes.js';
+
+export type KeyRange = KeySpan;
 
 /** The lowest key, and as the end of a request's range, no end. */
 export const ZERO = '\0';
@@ -15,10 +14,6 @@ export function rangeOfPrefix(prefix: string): KeyRange {
 
 export function rangeOfKey(key: string): KeyRange {
   return rangeOf(key, '');
-}
-
-export function onWire({ start, end }: KeyRange): { key: string; rangeEnd: string } {
-  return { key: start, rangeEnd: end ?? ZERO };
 }
 
 export function contains({ start, end }: KeyRange, key: string): boolean {

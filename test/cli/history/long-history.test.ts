@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { beforeAll, expect, test } from 'vitest';
 import { FilterType } from '../../../src/base/wire/index.js';
 import { KeelClient } from '../../../src/client/index.js';
-import { EventReader } from '../../../src/tools/keys/event-reader.js';
+import { commandReader } from '../../../src/tools/keys/command-reader.js';
 import { rangeOfKey } from '../../../src/tools/keys/ranges.js';
 import { freePorts } from '../../support/network/ports.js';
 import { findProgram } from '../../support/programs/binaries.js';
@@ -80,7 +80,7 @@ describeStores('a long history', (kind) => {
     const read = async (filters: number[]): Promise<number[]> => {
       const query = { from, to, filters, onCompacted: () => expect.unreachable() };
       const revisions: number[] = [];
-      for await (const { kv } of new EventReader(store.client, 0).events(keys.map(rangeOfKey), query)) {
+      for await (const { kv } of commandReader(store.client, 0).events(keys.map(rangeOfKey), query)) {
         revisions.push(kv.modRevision);
       }
       return revisions.sort((a, b) => b - a);
@@ -105,6 +105,12 @@ describeStores('a long history', (kind) => {
       await watch[Symbol.asyncIterator]().next();
       await expectListing('/late/', 0, { env });
       expect((await store.json('diff /rare/ --prefix --from 1', { env })).changes).toHaveLength(2);
+      const { key } = puts[0]!;
+      const revisions = puts.filter((put) => put.key === key).map(({ revision }) => ({ revision }));
+      expect((await bystander.text().history(key)).changes).toMatchObject(revisions);
+      await until(async () =>
+        `${await bystander.text().history('/none', { timeoutMs: 1000 }).catch(String)}`.includes('grpc-proxy'),
+      );
       await until(async () => {
         const { err } = await store.ctl('history /rare/ --prefix', { env: { ...env, ETCDCTL_COMMAND_TIMEOUT: '1s' } });
         return err.includes('grpc-proxy');

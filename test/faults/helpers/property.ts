@@ -11,6 +11,7 @@ import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS, phraseOf } from './faults.js';
 import * as jobPrograms from './job-programs.js';
 import * as lockPrograms from './lock-programs.js';
+import * as pagePrograms from './page-programs.js';
 import * as progressPrograms from './progress-programs.js';
 import { promiseText } from './promise-text.js';
 import { Run } from './run.js';
@@ -19,7 +20,7 @@ import { SimStage } from './sim-stage.js';
 import type { Api } from './stage.js';
 import { Violation } from './stage.js';
 
-export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...progressPrograms };
+export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...pagePrograms, ...progressPrograms };
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 

@@ -1,6 +1,8 @@
 import type { ResponseHeader } from '../../../base/wire/index.js';
 import type { KeelClient } from '../../../client/index.js';
-import { EventReader } from '../../../tools/keys/event-reader.js';
+import type { EventReader } from '../../../client/past/event-reader.js';
+import { unreliableVersion } from '../../../client/past/event-reader.js';
+import { commandReader } from '../../../tools/keys/command-reader.js';
 import { KeyReader } from '../../../tools/keys/key-reader.js';
 import type { KeyRange } from '../../../tools/keys/ranges.js';
 import { rangeOfKey } from '../../../tools/keys/ranges.js';
@@ -14,9 +16,7 @@ import { findReadable } from '../readable.js';
 
 /** Largest message in either direction, unless a flag says otherwise. The events of a million deleted keys usually fit. */
 const MESSAGE_BYTES_MAX = 64 << 20;
-/** If a watch has not caught up, etcd before 3.4.31 and 3.5.13 answers its progress request too early, or never again. */
-const HAS_UNRELIABLE_PROGRESS = /^3\.([0-3]\.\d+|4\.([12]?\d|30)|5\.(\d|1[0-2]))\b/;
-/** With those releases, a silence of this length counts as the end of the history. */
+/** With an etcd whose progress is unreliable, a silence of this length counts as the end of the history. */
 const SILENCE_MS = 3000;
 
 /** Connects a client for many or large keys. The caller closes it. */
@@ -73,11 +73,10 @@ async function openLive(context: Context, client: KeelClient, range: KeyRange): 
 }
 
 async function eventReaderOf({ io, timeoutMs }: Context, client: KeelClient): Promise<EventReader> {
-  // Some later releases tell their status only to root.
-  const { version } = await client.maintenance.status().catch(() => ({ version: '' }));
-  if (!HAS_UNRELIABLE_PROGRESS.test(version)) return new EventReader(client, timeoutMs);
+  const version = await unreliableVersion(client.caller).catch(() => null);
+  if (version === null) return commandReader(client, timeoutMs);
   io.err(
     `Warning: etcd ${version} does not tell when it has sent all of its history, so a slow server may leave out changes\n`,
   );
-  return new EventReader(client, timeoutMs, SILENCE_MS);
+  return commandReader(client, timeoutMs, SILENCE_MS);
 }

@@ -1,6 +1,7 @@
 import type * as wire from '../../../base/wire/index.js';
 import type { KeelClient } from '../../../client/index.js';
-import { EventReader } from '../../../tools/keys/event-reader.js';
+import type { EventReader } from '../../../client/past/event-reader.js';
+import { commandReader } from '../../../tools/keys/command-reader.js';
 import { KeyReader } from '../../../tools/keys/key-reader.js';
 import type { KeyRange } from '../../../tools/keys/ranges.js';
 import { ZERO } from '../../../tools/keys/ranges.js';
@@ -17,7 +18,7 @@ export class UsageReader {
   /** @param timeoutMs for each answer; 0: none */
   constructor(client: KeelClient, timeoutMs: number) {
     this.#keys = new KeyReader(client);
-    this.#events = new EventReader(client, timeoutMs);
+    this.#events = commandReader(client, timeoutMs);
   }
 
   /** Counts the keys of a range. */

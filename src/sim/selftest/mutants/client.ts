@@ -63,6 +63,31 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     ],
   },
   {
+    name: 'client-cursor-expires',
+    breaks: 'a page after the first is read at the revision of the first, which a compaction removes',
+    promises: ['S3'],
+    aim: { programs: ['paging'], faults: ['compact'] },
+    edits: [
+      {
+        file: 'client/values/listings.js',
+        from: 'const { cursor, onInvalid, revision } = options;',
+        to: 'const { cursor, onInvalid } = options; const revision = cursor && page[cursor];',
+      },
+      {
+        file: 'client/values/listings.js',
+        from: 'return { header, entries, cursor:',
+        to: 'if (rest) page[cursorOf(listing, rest)] = header.revision; return { header, entries, cursor:',
+      },
+    ],
+  },
+  {
+    name: 'client-history-ends-with-its-member',
+    breaks: 'a history whose stream breaks looks complete',
+    promises: ['S5'],
+    aim: { programs: ['history'], faults: ['reset', 'cut'] },
+    edits: [{ file: 'client/past/event-reader.js', from: 'failingSince ??= clock.now();', to: 'return;' }],
+  },
+  {
     name: 'client-certificate-is-not-retried',
     breaks: 'a new user fails the calls of a client that logs in by certificate',
     promises: ['C16', 'C4'],

@@ -1,5 +1,5 @@
 import type { KeelClient } from '../../../client/index.js';
-import type { EventReader } from '../../keys/event-reader.js';
+import type { EventReader } from '../../../client/past/event-reader.js';
 import type { KeyReader } from '../../keys/key-reader.js';
 import type { KeyRange } from '../../keys/ranges.js';
 import { Exit, Fail } from '../../terminal/fail.js';

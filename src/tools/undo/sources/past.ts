@@ -1,5 +1,5 @@
 import { EventType } from '../../../base/wire/index.js';
-import type { KeyEvent } from '../../keys/event-reader.js';
+import type { KeyEvent } from '../../../client/past/event-reader.js';
 import type { Revisions } from '../selection.js';
 
 /** The changes of the selected keys that a snapshot file or a backup has. */

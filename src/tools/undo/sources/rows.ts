@@ -1,6 +1,6 @@
 import { Event, EventType, KeyValue } from '../../../base/wire/index.js';
+import type { KeyEvent } from '../../../client/past/event-reader.js';
 import { isTombstone, mainOf } from '../../../store/mvcc/revision.js';
-import type { KeyEvent } from '../../keys/event-reader.js';
 import type { KeyRange } from '../../keys/ranges.js';
 import { contains } from '../../keys/ranges.js';
 

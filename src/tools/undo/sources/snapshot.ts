@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { STORAGE_VERSION } from '../../../base/release/versions.js';
 import { EventType, KeyValue } from '../../../base/wire/index.js';
+import type { KeyEvent } from '../../../client/past/event-reader.js';
 import { mainOf } from '../../../store/mvcc/revision.js';
 import { Skips } from '../../../store/mvcc/skips.js';
 import { BboltReader, checkFile, mustBeKnownVersion, mustBeReadable } from '../../../store/storage/bbolt/index.js';
-import type { KeyEvent } from '../../keys/event-reader.js';
 import type { KeyRange } from '../../keys/ranges.js';
 import type { DatabaseFile } from '../../offline/file.js';
 import { HashedFile, mustMatch, withDatabaseFile } from '../../offline/file.js';

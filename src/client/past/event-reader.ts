@@ -1,12 +1,13 @@
 import * as wire from '../../base/wire/index.js';
 import { SKIPPED_REASON } from '../../base/wire/watch.js';
-import { encodeWatchCancel, WATCH_PROGRESS } from '../../client/core/codec.js';
-import type { KeelClient } from '../../client/index.js';
-import { Exit, Fail } from '../terminal/fail.js';
+import type { Caller, CallOptions } from '../calls/caller.js';
+import { hasReliableProgress } from '../core/background-progress.js';
+import { encodeWatchCancel, WATCH_PROGRESS } from '../core/codec.js';
+import { KeelError } from '../errors.js';
+import type { KeySpan } from '../messages/bytes.js';
+import { onWire } from '../messages/bytes.js';
+import { hasCode, isTransient, pause, RETRY_MS } from '../recipe-parts/waits.js';
 import { PausedStream } from './paused-stream.js';
-import type { KeyRange } from './ranges.js';
-import { onWire } from './ranges.js';
-import { backOff, hasCode } from './retry.js';
 
 /** Interval at which a watch is asked whether it has caught up, ms. A server that has not does not answer. */
 const PROGRESS_MS = 50;
@@ -17,9 +18,14 @@ const WATCHERS_MAX = 500;
 /** How long a proxy may be silent if there is no timeout, ms. */
 const PROXY_SILENCE_MS = 5000;
 
-const LATE_TEXT = 'the history of the keys did not arrive in time; give a longer --command-timeout';
-const PROXY_TEXT =
-  "the endpoint is a proxy, such as etcd's grpc-proxy, which does not tell when it has sent all of the history; give --endpoints the address of a member";
+export interface ReaderOptions {
+  /** The time that a request may take, from which the limits for a silence and for retries follow; 0 is none. */
+  readonly timeoutMs: number;
+  readonly progressMs?: number | undefined;
+  readonly signal?: AbortSignal;
+  /** Makes the error for an endpoint that has been silent for too long. */
+  silenceError(isProxy: boolean): Error;
+}
 
 export interface EventQuery {
   /** The first and the last revision to read. */
@@ -27,6 +33,8 @@ export interface EventQuery {
   readonly to: number;
   readonly prevKv?: boolean;
   readonly filters?: number[];
+  /** Whether to ask for fragments from the start. Default: with `prevKv`. */
+  readonly fragment?: boolean;
   /** Called if the events up to a revision are compacted. Unless it throws, the reading goes on after that revision. */
   onCompacted(revision: number): void;
 }
@@ -35,7 +43,7 @@ export type KeyEvent = wire.Event & { kv: wire.KeyValue };
 
 /** How far a range has been read. */
 interface Position {
-  readonly range: KeyRange;
+  readonly range: KeySpan;
   revision: number;
   /** Number of events of that revision that were yielded. */
   yielded: number;
@@ -52,9 +60,11 @@ interface Position {
  * the next 1,000. Filters apply afterwards, and save no pass. So callers should start late, and choose narrow ranges.
  */
 export class EventReader {
-  readonly #client: KeelClient;
+  readonly #caller: Caller;
   readonly #timeoutMs: number;
   readonly #progressMs: number;
+  readonly #signal: AbortSignal | undefined;
+  readonly #silenceError: ReaderOptions['silenceError'];
   /**
    * etcd's grpc-proxy answers no progress request, so only an event at or after the last revision ends a reading. It also merges a
    * watch with other watches of its range after the first response, and drops what etcd had still to send. So each watch then
@@ -62,29 +72,37 @@ export class EventReader {
    */
   #isProxy = false;
 
-  /** @param timeoutMs for each answer; 0: none */
-  constructor(client: KeelClient, timeoutMs: number, progressMs = PROGRESS_MS) {
-    this.#client = client;
+  constructor(caller: Caller, { timeoutMs, progressMs = PROGRESS_MS, signal, silenceError }: ReaderOptions) {
+    this.#caller = caller;
+    this.#signal = signal;
+    this.#silenceError = silenceError;
     this.#timeoutMs = timeoutMs;
     this.#progressMs = progressMs;
   }
 
   /** Yields each event once, also if the member is lost midway. The events of one range are in order. */
-  async *events(ranges: KeyRange | readonly KeyRange[], query: EventQuery): AsyncGenerator<KeyEvent> {
+  async *events(ranges: KeySpan | readonly KeySpan[], query: EventQuery): AsyncGenerator<KeyEvent> {
     let open = [ranges].flat().map((range) => ({ range, revision: query.from, yielded: 0, received: 0 }));
     // etcd takes quadratic time to split many small events into fragments, so these are requested only for large events.
-    let fragment = query.prevKv ?? false;
-    for (let attempt = 0; ; ) {
+    let fragment = query.fragment ?? query.prevKv ?? false;
+    const { clock } = this.#caller.core.env;
+    for (let failingSince: number | undefined; ; ) {
       open = open.filter(({ revision }) => revision <= query.to);
       if (open.length === 0) return;
       try {
         for await (const event of this.#read(open, query, fragment)) {
-          attempt = 0;
+          failingSince = undefined;
           if (!query.filters?.includes(filterOf(event))) yield event;
         }
       } catch (err) {
-        if (!fragment && hasCode(err, 'ERR_RESOURCE_EXHAUSTED')) fragment = true;
-        else await backOff(err, attempt++);
+        if (!fragment && hasCode(err, 'ERR_RESOURCE_EXHAUSTED')) {
+          fragment = true;
+          continue;
+        }
+        failingSince ??= clock.now();
+        const isLate = this.#timeoutMs > 0 && clock.now() - failingSince > 2 * this.#timeoutMs;
+        if (isLate || !(isTransient(err) || hasCode(err, 'ERR_WATCH_CANCELED'))) throw err;
+        await pause(this.#caller, RETRY_MS, this.#signal);
       }
     }
   }
@@ -100,7 +118,7 @@ export class EventReader {
       const request = wire.WatchCreateRequest.make({ ...options, watchId: i + 1 });
       return wire.encodeWatchRequest(wire.makeWatchRequest(wire.WatchKind.CREATE, request));
     });
-    const stream = new PausedStream(this.#client, first as Buffer);
+    const stream = new PausedStream(this.#caller, first as Buffer, this.#signal);
     let [created, finished] = [0, 0];
     // The answer to an earlier progress request would say nothing about the watchers that are created after it.
     const askProgress = (): void => {
@@ -126,7 +144,12 @@ export class EventReader {
             if (each.revision <= response.compactRevision) moveAfter(each, response.compactRevision);
           return;
         }
-        if (response.canceled) throw new Fail(Exit.ERROR, `watch was canceled: ${response.cancelReason}`);
+        if (response.canceled) {
+          // A read renews a token that has expired, and fails if the user lacks the permission.
+          const read = { ...onWire((position ?? (open[0] as Position)).range), countOnly: true };
+          await this.#caller.ask(wire.KV.Range, read, 'read', { signal: this.#signal });
+          throw new KeelError('ERR_WATCH_CANCELED', `watch was canceled: ${response.cancelReason}`);
+        }
         if (response.created) {
           // A member takes the watch ID that it is given, but the proxy numbers its watchers from 0.
           if (position === undefined) {
@@ -155,13 +178,26 @@ export class EventReader {
     // etcd is silent while it searches its history for the range.
     const memberMs = this.#timeoutMs > 0 ? 12 * this.#timeoutMs + this.#progressMs : Number.POSITIVE_INFINITY;
     const proxyMs = this.#timeoutMs > 0 ? this.#timeoutMs : PROXY_SILENCE_MS;
-    const deadline = performance.now() + (this.#isProxy ? proxyMs : memberMs);
+    const { clock } = this.#caller.core.env;
+    const deadline = clock.now() + (this.#isProxy ? proxyMs : memberMs);
     for (;;) {
       const message = await stream.next(this.#progressMs);
       if (message !== null) return message;
-      if (performance.now() > deadline) throw new Fail(Exit.ERROR, this.#isProxy ? PROXY_TEXT : LATE_TEXT);
+      if (clock.now() > deadline) throw this.#silenceError(this.#isProxy);
       askProgress();
     }
+  }
+}
+
+/** @returns the version of an etcd that may report progress before it has sent all past events, or else null */
+export async function unreliableVersion(caller: Caller, options?: CallOptions): Promise<string | null> {
+  try {
+    const { version } = await caller.ask(wire.Maintenance.Status, {}, 'read', options);
+    return hasReliableProgress(version.replace(/-.*/, '')) ? null : version;
+  } catch (err) {
+    // Only later releases keep their status from a user.
+    if (hasCode(err, 'ERR_PERMISSION_DENIED')) return null;
+    throw err;
   }
 }
 
