@@ -63,4 +63,20 @@ describeStores('the history of a key', (kind) => {
     await client.close();
     expect(await closed).toBe('ERR_CANCELED');
   });
+
+  // This is the last test, since it turns authentication on.
+  test('needs only the permission to read that key', async () => {
+    const admin = connect();
+    await admin.put('mine', 'a');
+    for (const name of ['root', 'ann']) {
+      await admin.auth.userAdd(name, 'secret');
+      await admin.auth.roleAdd(name);
+      await admin.auth.userGrantRole(name, name);
+    }
+    await admin.auth.roleGrantPermission('ann', 'read', 'mine');
+    await admin.auth.enable();
+    const view = connect({ auth: { name: 'ann', password: 'secret' } }).text();
+    expect((await view.history('mine')).changes).toMatchObject([{ value: 'a' }]);
+    expect(await codeOf(view.history('other'))).toBe('ERR_PERMISSION_DENIED');
+  });
 });
