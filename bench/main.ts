@@ -30,6 +30,7 @@ import { runStage } from './stage.js';
 import { rowNamesOf, rowsOf, SUSTAINED } from './summary.js';
 import { sustainedStage } from './sustained.js';
 import { toolStages } from './tool.js';
+import { measureValues } from './values.js';
 
 async function main(): Promise<number> {
   let options: BenchOptions | 'help' | 'page';
@@ -53,12 +54,14 @@ async function main(): Promise<number> {
   options.dir = dir;
   if (!options.isTable && !options.isPart) firstFigures(options);
   const { groups, isTable, match } = options;
-  // This group compares no stores, and so prints a table of its own.
+  // These groups compare no stores, and so print tables of their own.
   const comparesClients = groups.has('client') && !isTable && !match;
   if (comparesClients) console.log(`${await measureClients(options)}\n`);
+  const comparesValues = groups.has('values') && !isTable && !match;
+  if (comparesValues) console.log(`${await measureValues(options)}\n`);
   const stages = chosenStages(options);
   if (stages.length === 0) {
-    if (comparesClients) return 0;
+    if (comparesClients || comparesValues) return 0;
     console.error('bench: no round matches');
     return 2;
   }

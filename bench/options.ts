@@ -27,6 +27,7 @@ export const GROUPS = [
   'aged',
   'kube',
   'client',
+  'values',
 ] as const;
 
 export type Group = (typeof GROUPS)[number];

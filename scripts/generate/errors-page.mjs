@@ -15,6 +15,8 @@ const MEANINGS = {
   ERR_INVALID_ARGUMENT: 'An argument or an option is wrong. The message names it.',
   ERR_INVALID_VALUE:
     'A value is not text, is not JSON, does not fit its schema, or would lose fields in an update. For `once`, the key of the job holds other data.',
+  ERR_ITERABLE_FAILED:
+    'The iterable of `putAll` has thrown an error, which is the `cause`. The entries before it were written.',
   ERR_LEASE_LOST: 'A lease was not renewed for its whole TTL.',
   ERR_LOCKED:
     'Somebody else held the lock, or all slots of the semaphore, during all of `waitMs`, or when you called `tryLock`.',

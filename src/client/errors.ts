@@ -92,6 +92,7 @@ export const OWN_CODES = [
   'ERR_ELECTION_NOT_LEADER',
   'ERR_GUARD_FAILED',
   'ERR_INVALID_VALUE',
+  'ERR_ITERABLE_FAILED',
   'ERR_LEASE_LOST',
   'ERR_LOCKED',
   'ERR_NOT_LOCKED',
@@ -126,6 +127,10 @@ export class KeelError extends Error {
   override readonly name = 'KeelError';
   /** Kind of the failure, for programs. */
   readonly code: ErrorCode;
+  /** From `putAll`: this many entries at the start of the iterable were written. To resume, skip them. */
+  declare readonly written?: number;
+  /** From `putAll`: each of this many entries after the written ones may have been written. No later entry was. */
+  declare readonly inDoubt?: number;
   /** gRPC status code; 2 (Unknown) for errors of the client itself. */
   readonly grpcCode: number;
   /** Lowest revision that can be watched, with ERR_COMPACTED from a watch; else 0. */

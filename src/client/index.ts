@@ -71,6 +71,7 @@ export type { StandardSchema } from './values/formats.js';
 export type { History, HistoryOptions } from './values/history.js';
 export type { EntriesOptions, Page, PageEntry, PageOptions } from './values/listings.js';
 export { LiveMap, type LiveMapEvents } from './values/live-map.js';
+export type { PutAllEntries, PutAllOptions } from './values/put-all.js';
 export { type RegisterOptions, Registration, type RegistrationEvents } from './values/registration.js';
 export type { Isolation, StmOptions, Transaction } from './values/stm.js';
 export type { Change, InvalidOptions } from './values/stored.js';

@@ -96,6 +96,18 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
     expect((await runScenario(scenario)).violation).toBeNull();
   });
 
+  test('keep bulk writes in order through a crash, a cut, a compaction and late attempts (B1, B2)', async () => {
+    const steps = [
+      { kind: 'crash', at: 500, forMs: 3000, who: 0 },
+      { kind: 'cut', at: 1000, forMs: 15_000, who: 1 },
+      { kind: 'compact', at: 2000, forMs: 0, who: 0 },
+      { kind: 'late', at: 4000, forMs: 1500, who: 2 },
+    ] as const;
+    const { violation, counts } = await runScenario({ seed: 1, login: 'simple', programs: ['bulk'], steps });
+    expect(violation).toBeNull();
+    expect(counts.putAll).toBeGreaterThan(10);
+  });
+
   test('keep their promises under the faults that fast-check draws', extended, async () => {
     const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 11 });
     if (finding !== null) throw new Error(describeHelperFinding(finding));

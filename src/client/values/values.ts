@@ -13,6 +13,8 @@ import { history } from './history.js';
 import type { EntriesOptions, Page, PageOptions } from './listings.js';
 import { entries, page } from './listings.js';
 import { LiveMap } from './live-map.js';
+import type { PutAllEntries, PutAllOptions } from './put-all.js';
+import { putAll } from './put-all.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
 import type { StmOptions, Transaction } from './stm.js';
@@ -86,6 +88,14 @@ export class Values<Out, In = Out> {
   async put(key: Bytes, value: In, options?: WriteOptions): Promise<PutResult> {
     const [bytes] = await roundTrip(this.#format, key, value);
     return await this.#client.put(key, bytes, options);
+  }
+
+  /**
+   * Checks and writes any number of entries, in several transactions. A key that comes twice ends with its last value.
+   * @throws KeelError whose `written` and `inDoubt` say how far the call got
+   */
+  putAll(entries: PutAllEntries<In>, options?: PutAllOptions): Promise<{ written: number }> {
+    return putAll(this.#client, this.#format, entries, options);
   }
 
   /** Deletes a key. @returns whether it was there */

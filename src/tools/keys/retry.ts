@@ -1,9 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GrpcCode } from '../../client/core/status.js';
 import { KeelError } from '../../client/index.js';
-
-/** Pauses before the further attempts of one call, in ms. Together they outlast an election. */
-const BACKOFF_MS = [100, 400, 1000, 2000, 4000];
+import { backOffMs } from '../../client/recipe-parts/batch-writer.js';
 
 export function hasCode(err: unknown, ...codes: readonly string[]): boolean {
   return err instanceof KeelError && codes.includes(err.code);
@@ -15,11 +12,5 @@ export function hasCode(err: unknown, ...codes: readonly string[]): boolean {
  * @throws the error if it is not transient, or if no attempt is left
  */
 export async function backOff(err: unknown, attempt: number): Promise<void> {
-  const isTransient =
-    err instanceof KeelError &&
-    (err.grpcCode === GrpcCode.UNAVAILABLE ||
-      err.mayHaveHappened ||
-      hasCode(err, 'ERR_DEADLINE_EXCEEDED', 'ERR_TOO_MANY_REQUESTS'));
-  if (!isTransient || attempt >= BACKOFF_MS.length) throw err;
-  await sleep(BACKOFF_MS[attempt]);
+  await sleep(backOffMs(err, attempt));
 }

@@ -1,11 +1,11 @@
 import type { KeyValue } from '../../base/wire/index.js';
+import { overlapped } from '../../client/recipe-parts/overlapped.js';
+import type { TxnLimits } from '../../client/recipe-parts/txn-limits.js';
+import { inTransactions, isTooLarge } from '../../client/recipe-parts/txn-limits.js';
 import type { KeyReader } from '../keys/key-reader.js';
 import { ZERO } from '../keys/ranges.js';
 import { hasCode } from '../keys/retry.js';
-import type { TxnLimits } from '../keys/txn-limits.js';
-import { inTransactions, isTooLarge } from '../keys/txn-limits.js';
 import type { Entry } from './formats/entry.js';
-import { overlapped } from './overlapped.js';
 import type { Spool, SpooledEntry } from './spool.js';
 
 /** `keep-lease` overwrites a key that has a lease in the cluster. */

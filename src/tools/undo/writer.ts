@@ -1,9 +1,9 @@
 import { KeelError } from '../../client/index.js';
+import type { TxnLimits } from '../../client/recipe-parts/txn-limits.js';
+import { isFull, isTooLarge, limitsAfter, sizeOf } from '../../client/recipe-parts/txn-limits.js';
 import { outcomesOf, writeIfUnchanged } from '../keys/guard.js';
 import { ZERO } from '../keys/ranges.js';
 import { backOff, hasCode } from '../keys/retry.js';
-import type { TxnLimits } from '../keys/txn-limits.js';
-import { isFull, isTooLarge, limitsAfter, sizeOf } from '../keys/txn-limits.js';
 import type { ObjectWriter } from './objects/object-writer.js';
 import type { Plan, Write } from './plan.js';
 import { guarded, isFulfilled } from './plan.js';

@@ -6,6 +6,7 @@ import { explain, markAnsweredAt } from '../../../src/sim/report/explain.js';
 import { writePicture } from '../../../src/sim/report/picture.js';
 import { importMutated } from '../../../src/sim/selftest/mutants/build-copy.js';
 import { CLIENT_MUTANTS } from '../../../src/sim/selftest/mutants/client.js';
+import * as bulkPrograms from './bulk-programs.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS, phraseOf } from './faults.js';
@@ -20,7 +21,7 @@ import { SimStage } from './sim-stage.js';
 import type { Api } from './stage.js';
 import { Violation } from './stage.js';
 
-export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...pagePrograms, ...progressPrograms };
+export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...pagePrograms, ...progressPrograms, ...bulkPrograms };
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 

@@ -1,7 +1,8 @@
 /** `keelctl import`: checks the file, compares it with the cluster, and writes what differs. */
+
+import { TXN_BYTES_MAX } from '../../../client/recipe-parts/txn-limits.js';
 import { KeyReader } from '../../../tools/keys/key-reader.js';
 import { hasCode } from '../../../tools/keys/retry.js';
-import { TXN_BYTES_MAX } from '../../../tools/keys/txn-limits.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';
 import { exitOnInterrupt } from '../../../tools/terminal/save-file.js';

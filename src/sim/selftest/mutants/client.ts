@@ -381,6 +381,27 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     ],
   },
   {
+    name: 'client-bulk-repeats-blindly',
+    breaks: 'a late attempt of a bulk write replaces a later value',
+    promises: ['B2'],
+    aim: { programs: ['bulk'], faults: ['late'] },
+    edits: [{ file: 'client/values/put-all-sender.js', from: '...this.#guard, ...unchanged', to: '...this.#guard' }],
+  },
+  {
+    name: 'client-bulk-overtakes-itself',
+    breaks: 'two batches of a bulk write that have the same key are sent at once',
+    promises: ['B2'],
+    aim: { programs: ['bulk'], faults: ['crash', 'reset'] },
+    edits: [{ file: 'client/values/put-all.js', from: 'await Promise.all(earlier);', to: '' }],
+  },
+  {
+    name: 'client-bulk-hides-doubt',
+    breaks: 'a bulk write reports a batch whose response was lost as not written',
+    promises: ['B1'],
+    aim: { programs: ['bulk'], faults: ['cut'] },
+    edits: [{ file: 'client/values/put-all.js', from: 'sender.written + sender.inDoubt', to: 'sender.written' }],
+  },
+  {
     name: 'client-nested-locks-deadlock',
     breaks: 'nested locks wait for each other for ever',
     promises: ['C1'],

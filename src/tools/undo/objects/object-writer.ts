@@ -6,9 +6,9 @@
  * dependents anew before their turn. A server may reorder a burst, so a transaction's guard also asks for those that it must follow.
  */
 import { KeelError } from '../../../client/index.js';
+import { isTooLarge } from '../../../client/recipe-parts/txn-limits.js';
 import { writeIfUnchanged } from '../../keys/guard.js';
 import { backOff } from '../../keys/retry.js';
-import { isTooLarge } from '../../keys/txn-limits.js';
 import type { Plan } from '../plan.js';
 import { guarded } from '../plan.js';
 import type { Live } from '../sources/live.js';

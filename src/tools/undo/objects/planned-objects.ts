@@ -1,7 +1,8 @@
 /** Reads the Kubernetes objects that a plan still has to write, and finds the keys of their owners. */
+
+import { sizeOf } from '../../../client/recipe-parts/txn-limits.js';
 import { rangeOfPrefix } from '../../keys/ranges.js';
 import { hasCode } from '../../keys/retry.js';
-import { sizeOf } from '../../keys/txn-limits.js';
 import type { Plan, Step } from '../plan.js';
 import { inBatches } from '../planner.js';
 import type { Live } from '../sources/live.js';

@@ -1,8 +1,8 @@
 /** `keelctl undo`: makes a plan, has it confirmed, and carries it out. */
 
+import { TXN_BYTES_MAX } from '../../../../client/recipe-parts/txn-limits.js';
 import { rangeOfPrefix } from '../../../../tools/keys/ranges.js';
 import { hasCode } from '../../../../tools/keys/retry.js';
-import { TXN_BYTES_MAX } from '../../../../tools/keys/txn-limits.js';
 import { Exit, Fail } from '../../../../tools/terminal/fail.js';
 import { readLine } from '../../../../tools/terminal/password.js';
 import { Progress } from '../../../../tools/terminal/progress.js';

@@ -1,18 +1,22 @@
 /** How many guarded writes fit into one transaction. */
-import type { KeelError } from '../../client/index.js';
-import { hasCode } from './retry.js';
+import type { KeelError } from '../errors.js';
+import { hasCode } from './waits.js';
 
+/** etcd's default of --max-txn-ops. */
+export const TXN_OPS_MAX = 128;
 /** etcd's default of --max-request-bytes, less the header that it adds to a request. */
 export const TXN_BYTES_MAX = 1.5 * 1024 * 1024 - 1024;
 /** Bytes that a write and its guard take in a request, beyond the value and twice the key. */
 const FRAMING_BYTES = 32;
+const TOO_LARGE = ['ERR_TOO_MANY_OPS', 'ERR_REQUEST_TOO_LARGE', 'ERR_RESOURCE_EXHAUSTED'] as const;
 
 export interface TxnLimits {
   readonly ops: number;
   readonly bytes: number;
 }
 
-interface Write {
+export interface Write {
+  /** As the wire's latin1 string. */
   readonly key: string;
   readonly value: Buffer;
 }
@@ -42,7 +46,7 @@ export function* inTransactions<T extends Write>(writes: Iterable<T>, limits: Tx
 }
 
 export function isTooLarge(err: unknown): err is KeelError {
-  return hasCode(err, 'ERR_TOO_MANY_OPS', 'ERR_REQUEST_TOO_LARGE', 'ERR_RESOURCE_EXHAUSTED');
+  return TOO_LARGE.some((code) => hasCode(err, code));
 }
 
 /** Lowers the limits to half of a transaction that was too large. */
