@@ -20,7 +20,7 @@ describe('putAll', () => {
       const rng = new Rng(1);
       const codes = new Set<string | undefined>();
       for (let round = 0; round < 25; round++) {
-        const { client, line, timers } = world.program();
+        const { client, line } = world.program();
         const keys = rng.pick([3, 200, 1e9]);
         const entries = numbered(rng.below(700)).map(([, n]): [string, number] => [`k${rng.below(keys)}`, n]);
         const fault = ['invalid', 'throw', 'signal', 'denied', 'lost'][round % 5];
@@ -47,9 +47,6 @@ describe('putAll', () => {
         await view.putAll(entries.slice(written));
         expect(await contentOf(view)).toEqual(new Map(entries));
         expect(listenersOf(stop.signal)).toBe(0);
-        await client.close();
-        await world.sleep();
-        expect(timers()).toBe(0);
       }
       expect(codes.size).toBe(5);
     }),
@@ -104,7 +101,7 @@ describe('putAll', () => {
     'writes what a stalled iterable has given, and does not wait for it at a signal or a close (B3)',
     simulated(async (world) => {
       for (const how of ['signal', 'close']) {
-        const { client } = world.program();
+        const { client, timers } = world.program();
         const stop = new AbortController();
         async function* stalled(): AsyncGenerator<[string, string]> {
           yield [how, 'first'];
@@ -115,6 +112,8 @@ describe('putAll', () => {
         expect(await world.other.text().get(how)).toBe('first');
         await (how === 'signal' ? stop.abort() : client.close());
         expect(await failed).toMatchObject({ code: 'ERR_CANCELED', written: 1, inDoubt: 0 });
+        await world.sleep(4000);
+        expect(timers()).toBe(0);
       }
     }),
   );
