@@ -1,9 +1,17 @@
+import {
+  CompareResult,
+  CompareTarget,
+  makeCompare,
+  makeRequestOp,
+  OpKind,
+  TargetUnion,
+} from '../../base/wire/index.js';
 import type { CallOptions } from '../calls/caller.js';
 import type { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { toBuffer } from '../messages/bytes.js';
 import { guardFailed } from '../messages/guard.js';
-import { Compare, Op } from '../messages/ops.js';
+import { Compare, Op, putRequest } from '../messages/ops.js';
 import type { Sender } from '../recipe-parts/batch-writer.js';
 import type { Write } from '../recipe-parts/txn-limits.js';
 import type { BasicClient } from '../services/basic-client.js';
@@ -12,13 +20,25 @@ import { KeyLeases } from '../services/key-leases.js';
 /** After this many conflicts in a row, a single key is written as `put` writes it. Busy writers could otherwise keep it out for ever. */
 const CONFLICTS_MAX = 10;
 
+/** For this long, the revision of a response spares the next transaction a read. An older revision would often cause a conflict. */
+const FRESH_MS = 250;
+
+/** What the batches of one call share. */
+export interface Shared {
+  readonly client: BasicClient;
+  readonly guard: readonly Compare[];
+  readonly options: CallOptions;
+  /** The newest revision that the call has written, and the time of that response. */
+  latest?: { readonly revision: number; readonly atMs: number };
+}
+
 export interface Entry extends Write {
   /** The key as the client's calls take it. */
   readonly name: Bytes;
 }
 
 /**
- * Sends one batch of `putAll`. Each transaction requires that none of its keys has changed since a revision that was read just before.
+ * Sends one batch of `putAll`. Each transaction requires that none of its keys has changed since a revision that was seen just before.
  * Its own success makes that false, and so does any later put. So it can be repeated, and a late attempt undoes nothing.
  */
 export class PutAllSender implements Sender<Entry> {
@@ -26,9 +46,7 @@ export class PutAllSender implements Sender<Entry> {
   written = 0;
   /** Number of entries after those that an attempt without a response may have written. */
   inDoubt = 0;
-  readonly #client: BasicClient;
-  readonly #guard: readonly Compare[];
-  readonly #options: CallOptions;
+  readonly #shared: Shared;
   readonly #isStopped: () => boolean;
   #revision = 0;
   /** Conflicts since the last write. Each one halves the transaction, to set busy keys apart. */
@@ -40,16 +58,22 @@ export class PutAllSender implements Sender<Entry> {
   /** Whether the keys have changed in a way that does not tell what became of the entries in doubt. */
   #isUndecidable = false;
 
-  constructor(client: BasicClient, guard: readonly Compare[], options: CallOptions, isStopped: () => boolean) {
-    this.#client = client;
-    this.#guard = guard;
-    this.#options = options;
+  constructor(shared: Shared, isStopped: () => boolean) {
+    this.#shared = shared;
     this.#isStopped = isStopped;
   }
 
   async prepare(part: Entry[]): Promise<boolean> {
     if (this.#isStopped()) return false;
-    const { succeeded, header } = await this.#ask(this.#guard, part, this.#options);
+    const { guard, options, latest } = this.#shared;
+    const hasFailed = this.#conflicts > 0 || this.#cause !== undefined;
+    if (!hasFailed && latest !== undefined && this.#now() - latest.atMs < FRESH_MS) {
+      this.#revision = latest.revision;
+      return true;
+    }
+    const { succeeded, header } = await this.#ask(guard, part, options);
+    // A restore may have lowered the revision.
+    if (header.revision < (latest?.revision ?? 0)) delete this.#shared.latest;
     // An attempt in doubt may have been applied while the guard still held, so `send` first settles it.
     if (!succeeded && (this.inDoubt === 0 || this.#isUndecidable)) throw guardFailed();
     if (this.#isUndecidable) throw this.#cause;
@@ -58,17 +82,21 @@ export class PutAllSender implements Sender<Entry> {
   }
 
   async send(part: Entry[], timeoutMs: number): Promise<Entry[]> {
+    const { client, guard } = this.#shared;
     const count = Math.min(part.length, this.inDoubt || Math.ceil(part.length / 2 ** this.#conflicts));
     const entries = [...new Map(part.slice(0, count).map((entry) => [entry.key, entry])).values()];
     const isRepeatable = this.#conflicts < CONFLICTS_MAX;
-    const unchanged = isRepeatable ? entries.map(({ name }) => Compare.modRevision(name, '<', this.#revision + 1)) : [];
-    const success = entries.map(({ name, value }) => Op.put(name, value));
-    const options = { ...this.#options, timeoutMs };
-    const leases = new KeyLeases(this.#client.caller);
+    const unchanged = isRepeatable ? entries.map(({ key }) => unchangedSince(key, this.#revision)) : [];
+    const success = entries.map(({ name, value }) => makeRequestOp(OpKind.PUT, putRequest(name, value, {})));
+    const options = { ...this.#shared.options, timeoutMs };
+    const leases = new KeyLeases(client.caller);
     const freed = entries.map(({ name }) => leases.take(name));
     this.#sent = { count, isRepeatable };
     try {
-      if ((await this.#client.txn({ compare: [...this.#guard, ...unchanged], success }, options)).succeeded) {
+      const { succeeded, header } = await client.txn({ compare: [...guard, ...unchanged], success }, options);
+      if (succeeded) {
+        const revision = Math.max(header.revision, this.#shared.latest?.revision ?? 0);
+        this.#shared.latest = { revision, atMs: this.#now() };
         this.inDoubt = 0;
       } else if (this.inDoubt === 0) {
         this.#conflicts++;
@@ -98,8 +126,23 @@ export class PutAllSender implements Sender<Entry> {
     throw Object.assign(refusal, { key: `${toBuffer(name)}` });
   }
 
+  #now(): number {
+    return this.#shared.client.caller.core.env.clock.now();
+  }
+
   /** Tests conditions. The read makes that linearizable: etcd serves a transaction without operations from the member's own state. */
   #ask(compare: readonly Compare[], [first]: readonly Entry[], options: CallOptions) {
-    return this.#client.txn({ compare, success: [Op.get((first as Entry).name, { countOnly: true })] }, options);
+    return this.#shared.client.txn({ compare, success: [Op.get((first as Entry).name, { countOnly: true })] }, options);
   }
+}
+
+/** Hot path: `Compare.modRevision` would check, copy and freeze each condition. */
+function unchangedSince(key: string, revision: number): Compare {
+  const compare = makeCompare();
+  compare.key = key;
+  compare.target = CompareTarget.MOD;
+  compare.targetUnion = TargetUnion.MOD_REVISION;
+  compare.result = CompareResult.LESS;
+  compare.modRevision = revision + 1;
+  return compare;
 }

@@ -70,6 +70,7 @@ async function writeAll(
   const guard = [options.guard ?? []].flat();
   const ops = TXN_OPS_MAX - guard.flatMap(comparisonsOf).length;
   const writer = new BatchWriter(caller, { ops: Math.max(1, ops), bytes: TXN_BYTES_MAX }, call);
+  const shared = { client, guard, options: call };
   const stop = following(call.signal, caller.closed);
   const running = new Map<Batch, Promise<void>>();
   let [taken, reached] = [0, 0];
@@ -95,7 +96,7 @@ async function writeAll(
     const isOversized = sizeOf(entries[0] as Entry) > writer.limits.bytes;
     const batch: Batch = {
       start,
-      sender: new PutAllSender(client, guard, call, () => start > failure.at),
+      sender: new PutAllSender(shared, () => start > failure.at),
       precedes: (later) => isOversized || later.some(({ key }) => keys.has(key)),
     };
     const earlier = [...running].filter(([other]) => other.precedes(entries)).map(([, done]) => done);

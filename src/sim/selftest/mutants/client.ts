@@ -385,7 +385,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'a late attempt of a bulk write replaces a later value',
     promises: ['B2'],
     aim: { programs: ['bulk'], faults: ['late'] },
-    edits: [{ file: 'client/values/put-all-sender.js', from: '...this.#guard, ...unchanged', to: '...this.#guard' }],
+    edits: [{ file: 'client/values/put-all-sender.js', from: '...guard, ...unchanged', to: '...guard' }],
   },
   {
     name: 'client-bulk-overtakes-itself',
