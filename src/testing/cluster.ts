@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { optionCheck } from '../base/util/objects/option-check.js';
 import { KeelClient } from '../client/index.js';
 import { checkFlags } from './flags.js';
@@ -7,6 +8,8 @@ import type { Flags, MemberInfo } from './keeper-api.js';
 export interface TestMemberOptions {
   /** Further flags of `keel server`, without dashes: `{ 'quota-backend-bytes': 1_000_000 }`. */
   readonly flags?: Flags;
+  /** Turns authentication on. The result's `client` is logged in as root, and its `auth` has that login. */
+  readonly auth?: boolean | undefined;
 }
 
 export interface TestClusterOptions extends TestMemberOptions {
@@ -62,6 +65,8 @@ export interface TestStore {
   readonly endpoints: string[];
   /** A client of all members; stop() closes it. */
   readonly client: KeelClient;
+  /** With the option `auth`, the login of root, for further clients: `new KeelClient({ endpoints, auth })`. */
+  readonly auth: { readonly name: string; readonly password: string } | undefined;
   /** Opens a network link for clients that the test wants to cut off. */
   clientLink(): Promise<TestClientLink>;
   /** Ends all processes and removes their folder. */
@@ -87,10 +92,10 @@ export interface TestCluster extends TestStore {
 }
 
 const aliases = { args: 'flags', config: 'flags' };
-const checkMember = optionCheck<TestMemberOptions>('startTestMember', { flags: true }, { aliases });
+const checkMember = optionCheck<TestMemberOptions>('startTestMember', { flags: true, auth: true }, { aliases });
 const checkCluster = optionCheck<TestClusterOptions>(
   'startTestCluster',
-  { flags: true, size: true },
+  { flags: true, auth: true, size: true },
   { aliases: { ...aliases, members: 'size', count: 'size', nodes: 'size' } },
 );
 const checkCut = optionCheck<TestCutOptions>('cut', { silent: true, oneWay: true });
@@ -102,8 +107,12 @@ const OWN_FLAGS = /^(name|data-dir|config-file|(listen|(initial-)?advertise)-(cl
 export async function startTestMember(options: TestMemberOptions = {}): Promise<TestMember> {
   checkMember(options);
   const flags = checkFlags('startTestMember', options.flags, OWN_FLAGS);
-  const { members, endpoints, client, clientLink, stop } = await start(1, flags);
-  return Object.assign(members[0]!, { endpoints, client, clientLink, stop, [Symbol.asyncDispose]: stop });
+  const { members, endpoints, client, auth, clientLink, stop } = await start(
+    1,
+    flags,
+    loginOf('startTestMember', options),
+  );
+  return Object.assign(members[0]!, { endpoints, client, auth, clientLink, stop, [Symbol.asyncDispose]: stop });
 }
 
 /** Starts three members on free ports in a temporary directory. Resolves when all serve. */
@@ -113,23 +122,57 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   if (!Number.isInteger(size) || size < 1 || size > 9) {
     throw new TypeError(`startTestCluster: size must be a whole number from 1 to 9, not ${JSON.stringify(size)}`);
   }
-  return start(size, checkFlags('startTestCluster', flags, OWN_FLAGS));
+  return start(size, checkFlags('startTestCluster', flags, OWN_FLAGS), loginOf('startTestCluster', options));
 }
 
-async function start(size: number, flags: Flags): Promise<TestCluster> {
+function loginOf(caller: string, { auth = false }: TestMemberOptions): TestStore['auth'] {
+  if (typeof auth !== 'boolean') {
+    throw new TypeError(`${caller}: auth must be true or false; the result's auth has the name and password of root`);
+  }
+  return auth ? { name: 'root', password: randomUUID() } : undefined;
+}
+
+/** Resolves when all members demand a login. */
+async function enableAuth(endpoints: readonly string[], auth: NonNullable<TestStore['auth']>): Promise<void> {
+  const setup = new KeelClient({ endpoints: [...endpoints] });
+  const roots = endpoints.map((endpoint) => new KeelClient({ endpoints: endpoint, auth }));
+  try {
+    await setup.auth.userAdd(auth.name, auth.password);
+    await setup.auth.roleAdd('root');
+    await setup.auth.userGrantRole(auth.name, 'root');
+    await setup.auth.enable();
+    // A member that has served a linearizable read has applied all of this.
+    await Promise.all(roots.map((root) => root.get('any')));
+  } finally {
+    await Promise.all([setup, ...roots].map((client) => client.close()));
+  }
+}
+
+async function start(size: number, flags: Flags, auth: TestStore['auth']): Promise<TestCluster> {
   const keeper = new Keeper();
-  const infos = await keeper.call('startCluster', size, flags).catch(async (err) => {
+  const startMembers = async () => {
+    // The usual cost of a password would slow down each login and each new user of a test.
+    const infos = await keeper.call('startCluster', size, auth ? { 'bcrypt-cost': 4, ...flags } : flags);
+    if (auth)
+      await enableAuth(
+        infos.map(({ endpoint }) => endpoint),
+        auth,
+      );
+    return infos;
+  };
+  const infos = await startMembers().catch(async (err) => {
     await keeper.stop();
     throw err;
   });
   const members = infos.map((info) => memberOf(keeper, info));
   const endpoints = infos.map(({ endpoint }) => endpoint);
-  const client = new KeelClient({ endpoints: [...endpoints] });
+  const client = new KeelClient({ endpoints: [...endpoints], auth });
   const stop = () => client.close().finally(() => keeper.stop());
   return {
     members,
     endpoints,
     client,
+    auth,
     async leader() {
       const name = await keeper.call('leader');
       return members.find((member) => member.name === name)!;

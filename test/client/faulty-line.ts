@@ -19,6 +19,7 @@ export class FaultyLine implements Dialer {
   });
   readonly #breakers = new Set<() => void>();
   #areStreamsCut = false;
+  #rangesHeld: Promise<void> | null = null;
   #onTxn: ((send: () => Promise<void>) => Promise<void>) | null = null;
 
   /** Breaks watches and renewals, and refuses new ones until `heal`. */
@@ -29,6 +30,13 @@ export class FaultyLine implements Dialer {
 
   heal(): void {
     this.#areStreamsCut = false;
+  }
+
+  /** Holds back the responses to unary ranges. @returns the function that lets them pass */
+  holdRanges(): () => void {
+    let release = (): void => {};
+    this.#rangesHeld = new Promise((resolve) => (release = resolve));
+    return release;
   }
 
   /** The next transaction is applied, and its answer lost. */
@@ -50,7 +58,11 @@ export class FaultyLine implements Dialer {
     return {
       close: () => real.close(),
       unary: (path, request, options, done) => {
-        if (path.endsWith('/Range') && !request.includes('health')) this.ranges++;
+        if (path.endsWith('/Range') && !request.includes('health')) {
+          this.ranges++;
+          const held = this.#rangesHeld;
+          if (held) return real.unary(path, request, options, (...result) => void held.then(() => done(...result)));
+        }
         if (!path.endsWith('/Txn')) return real.unary(path, request, options, done);
         this.txns++;
         const fault = this.#onTxn;

@@ -108,6 +108,17 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
     expect(counts.putAll).toBeGreaterThan(10);
   });
 
+  test('a typed watch sees what the model says, through a crash, a cut and compactions (W6, W7)', async () => {
+    const steps = [
+      { kind: 'crash', at: 1000, forMs: 3000, who: 0 },
+      { kind: 'cut', at: 3000, forMs: 5000, who: 1 },
+      ...[2500, 7000, 9000].map((at) => ({ kind: 'compact', at, forMs: 0, who: 0 }) as const),
+    ] as const;
+    const { violation, counts } = await runScenario({ seed: 1, login: 'none', programs: ['audit'], steps });
+    expect(violation).toBeNull();
+    expect(counts['audited write']).toBeGreaterThan(20);
+  });
+
   test('keep their promises under the faults that fast-check draws', extended, async () => {
     const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 11 });
     if (finding !== null) throw new Error(describeHelperFinding(finding));

@@ -20,6 +20,25 @@ const answers = ({ endpoint }: { endpoint: string }) =>
 
 const pausing = skipFor(process.platform === 'win32' ? 'Windows has no SIGSTOP' : undefined);
 
+test('with the option auth, each member demands a login, also after a restart, and the client is root', async () => {
+  await using cluster = await startTestCluster({ auth: true });
+  const put = async (endpoints: string, auth: TestCluster['auth']) => {
+    await using client = new KeelClient({ endpoints, auth });
+    return await client.put('a', '1').then(
+      () => 'written',
+      (err) => err.code,
+    );
+  };
+  for (const { endpoint } of cluster.members) {
+    expect([await put(endpoint, undefined), await put(endpoint, cluster.auth)]).toEqual(['ERR_USER_EMPTY', 'written']);
+  }
+  await cluster.client.auth.userAdd('ann', 'secret');
+  const leader = await cluster.leader();
+  await leader.restart();
+  expect(await put(leader.endpoint, { name: 'ann', password: 'secret' })).toBe('ERR_PERMISSION_DENIED');
+  await expect(startTestMember({ auth: { password: 'x' } as never })).rejects.toThrow('auth must be true or false');
+});
+
 describe('startTestMember', () => {
   test('a paused member answers nothing until it is resumed, and stop() ends a paused one', pausing, async () => {
     await using member = await startTestMember();

@@ -151,8 +151,10 @@ export class WatchMux {
   #lost(): void {
     this.#forgetStream();
     for (const watcher of this.#watchers) {
+      // Its owner must hear of every lost member, after which the store may be another one.
+      if (watcher.state === 'parked' && !watcher.resumes) watcher.sink.interrupted(watcher.nextRevision);
       if (watcher.state !== 'creating' && watcher.state !== 'live') continue;
-      const wasLive = watcher.state === 'live';
+      const wasLive = watcher.state === 'live' || (watcher.announced && !watcher.resumes);
       watcher.state = 'queued';
       watcher.id = -1;
       watcher.fragments = null;

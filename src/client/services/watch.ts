@@ -54,6 +54,13 @@ export interface WatchEvents {
   end: [];
 }
 
+export const START_ALIASES = {
+  rev: 'startRevision',
+  revision: 'startRevision',
+  withRev: 'startRevision',
+  fromRevision: 'startRevision',
+};
+
 export const readWatchOptions = optionsOf<WatchOptions>(
   'watch',
   {
@@ -68,10 +75,7 @@ export const readWatchOptions = optionsOf<WatchOptions>(
   },
   {
     ...RANGE_ALIASES,
-    rev: 'startRevision',
-    revision: 'startRevision',
-    withRev: 'startRevision',
-    fromRevision: 'startRevision',
+    ...START_ALIASES,
     withPrevKv: 'prevKv',
     withPreviousKv: 'prevKv',
     noPut: "filters: ['noput']",
@@ -107,6 +111,9 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   #droppedRevision: number | undefined;
   /** Revision of the event that the listeners get next, while they are given a batch. */
   #untoldRevision: number | undefined;
+  /** Revisions of the event that `events` has yielded, until it is handled, and of the one after it in its batch. */
+  #unhandledRevision: number | undefined;
+  #followingRevision: number | undefined;
   /** Wakes the waiting iterator. */
   #wake: (() => void) | null = null;
   #iterated = false;
@@ -156,6 +163,20 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   get nextRevision(): number {
     this.#dropIfAborted();
     return this.#droppedRevision ?? this.#watcher.nextRevision;
+  }
+
+  /** @internal as `nextRevision`, but it goes back to the first revision that the loop over `events` has not marked as handled */
+  get unhandledRevision(): number {
+    return this.#unhandledRevision ?? this.#queuedRevision ?? this.nextRevision;
+  }
+
+  /** @internal marks the event that `events` has just yielded */
+  handled(): void {
+    this.#unhandledRevision = this.#followingRevision;
+  }
+
+  get #queuedRevision(): number | undefined {
+    return this.#queue.find(({ events }) => events.length > 0)?.events[0]?.kv?.modRevision;
   }
 
   /** Resolves with the store's revision when the watch is created; rejects if it ends before. */
@@ -215,24 +236,51 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   }
 
   async *#batches(): AsyncGenerator<WatchBatch, void, undefined> {
-    this.#iterated = true;
-    while (!this.#signal?.aborted) {
-      const batch = this.#take();
-      if (batch !== undefined) {
-        yield batch;
-        continue;
-      }
-      if (this.#error !== null) throw this.#error;
-      if (this.#over) return;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+    for (let batch = this.#poll(); batch !== null; batch = this.#poll()) {
+      if (batch === undefined) await this.#arrival();
+      else yield toBatch(batch, this.#cut);
     }
-    this.#onAbort();
+  }
+
+  /**
+   * @internal yields each event, and whether it is the last of its revision; for a progress notification, the revision. It
+   * converts the events one by one, since a huge batch would block the event loop.
+   */
+  async *events(): AsyncGenerator<[event: WatchEvent, isLast: boolean] | number, void, undefined> {
+    for (let batch = this.#poll(); batch !== null; batch = this.#poll()) {
+      if (batch === undefined) await this.#arrival();
+      else if (batch.events.length === 0) yield batch.revision;
+      const events = batch?.events ?? [];
+      for (let i = 0; i < events.length; i++) {
+        const event = toEvent(events[i]!, this.#cut);
+        this.#unhandledRevision = event.kv.modRevision;
+        this.#followingRevision = events[i + 1]?.kv?.modRevision;
+        yield [event, this.#followingRevision !== event.kv.modRevision];
+      }
+    }
+  }
+
+  #arrival(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+
+  /** @returns undefined if no batch is there yet, and null at the end. @throws KeelError of a watch that has failed */
+  #poll(): CoreBatch | undefined | null {
+    this.#iterated = true;
+    if (this.#signal?.aborted) {
+      this.#onAbort();
+      return null;
+    }
+    const batch = this.#take();
+    if (batch !== undefined) return batch;
+    if (this.#error !== null) throw this.#error;
+    return this.#over ? null : undefined;
   }
 
   #dropQueue(): void {
-    this.#droppedRevision ??= this.#queue.find(({ events }) => events.length > 0)?.events[0]?.kv?.modRevision;
+    this.#droppedRevision ??= this.#queuedRevision;
     this.#queue = [];
   }
 
@@ -257,20 +305,20 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#wakeUp();
   }
 
-  #take(): WatchBatch | undefined {
+  #take(): CoreBatch | undefined {
     this.#dropIfAborted();
     const batch = this.#queue.shift();
     if (batch === undefined) return undefined;
     this.#queuedEvents -= batch.events.length;
     this.#queuedBytes -= sizeOf(batch);
     if (this.#queue.length === 0 && !this.#over) this.#mux.unpark(this.#watcher);
-    return toBatch(batch, this.#cut);
+    return batch;
   }
 
   /** Hands the queued batches to a new listener, and an error that came before it. */
   #flow(): void {
     if (this.#iterated || !this.#listened) return;
-    for (let batch = this.#take(); batch !== undefined; batch = this.#take()) this.#tell(batch);
+    for (let batch = this.#take(); batch !== undefined; batch = this.#take()) this.#tell(toBatch(batch, this.#cut));
     this.#report();
     this.#warn();
   }

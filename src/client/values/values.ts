@@ -21,6 +21,8 @@ import type { StmOptions, Transaction } from './stm.js';
 import { stm } from './stm.js';
 import type { UpdateOptions } from './update.js';
 import { update } from './update.js';
+import type { ValueWatchOptions } from './value-watch.js';
+import { ValueWatch } from './value-watch.js';
 
 /** Options of Values.get. */
 export interface ValueOptions extends CallOptions {
@@ -137,6 +139,11 @@ export class Values<Out, In = Out> {
   async live(prefix: Bytes = '', options: { readonly signal?: AbortSignal | undefined } = {}): Promise<LiveMap<Out>> {
     options = readLiveOptions(options);
     return await LiveMap.open<Out>(this.#client, this.#format, prefix, options.signal);
+  }
+
+  /** Watches the keys with a prefix. A loop over the result gets each change, with the old value and the revision. */
+  watch(prefix: Bytes = '', options?: ValueWatchOptions): ValueWatch<Out> {
+    return new ValueWatch<Out>(this.#client, this.#format, prefix, options);
   }
 
   /** As Namespace.register, with a value that is checked and encoded. */

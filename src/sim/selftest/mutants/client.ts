@@ -17,6 +17,7 @@ const ACQUIRE = 'client/concurrency/acquire.js';
 const PLACE = 'client/concurrency/queue-place.js';
 const REDIALER = 'client/core/redialer.js';
 const LIVE_MAP = 'client/values/live-map.js';
+const LIVE_FOLLOWER = 'client/values/live-follower.js';
 const AUTH_RETRIES = 'client/core/auth-retries.js';
 const WATCH = 'client/services/watch.js';
 const ITERATORS = 'client/calls/iterators.js';
@@ -222,14 +223,45 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'a live map shows the old store after a restore',
     promises: ['M1', 'M3'],
     aim: { programs: ['settings'], faults: ['restore'] },
-    edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (false)' }],
+    edits: [{ file: LIVE_FOLLOWER, from: 'if (feed.isSuspect)', to: 'if (false)' }],
   },
   {
     name: 'client-map-trusts-revision',
     breaks: 'a live map notices a restore only if the revision has fallen',
     promises: ['M1', 'M3'],
     aim: { programs: ['settings'], faults: ['unseen-restore'] },
-    edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (createdAt < this.#revision)' }],
+    edits: [
+      { file: LIVE_FOLLOWER, from: 'if (feed.isSuspect)', to: 'if ((await watch.created()) < this.#state.revision)' },
+    ],
+  },
+  {
+    name: 'client-map-mixes-two-pasts',
+    breaks: 'a live map applies the changes of a restored store to the keys of the old one, until its check has ended',
+    promises: ['M1'],
+    aim: { programs: ['bank'], faults: ['unseen-restore'] },
+    edits: [{ file: LIVE_FOLLOWER, from: '!this.#state.isContinuedBy(event)', to: 'false' }],
+  },
+  {
+    name: 'client-old-value-looks-missing',
+    breaks: 'a typed watch says that a key was missing if its old value is compacted',
+    promises: ['W7'],
+    aim: { programs: ['audit'], faults: ['compact'] },
+    edits: [
+      { file: 'client/values/value-watch.js', from: "type === 'put' && kv.version === 1", to: 'prevKv === null' },
+    ],
+  },
+  {
+    name: 'client-typed-watch-skips-rest-of-batch',
+    breaks: 'a typed watch that is resumed from nextRevision misses the rest of a transaction',
+    promises: ['W6'],
+    aim: { programs: ['audit'], faults: ['crash', 'cut'] },
+    edits: [
+      {
+        file: WATCH,
+        from: 'this.#unhandledRevision = this.#followingRevision;',
+        to: 'this.#unhandledRevision = undefined;',
+      },
+    ],
   },
   {
     name: 'client-map-always-connected',
