@@ -52,10 +52,11 @@ export class LiveState<T> {
     for await (const { kvs, header } of pages) {
       revision ||= header.revision;
       for (const kv of kvs) {
-        if (this.#pacer.isDue) await this.#pacer.rest();
         const key = kv.key.toString();
         const stamp = stampOf(kv);
         stamps.set(key, stamp);
+        // Both maps outgrow their tables at the same key, and each then takes long.
+        if (this.#pacer.isDue) await this.#pacer.rest();
         if (this.#stamps.get(key) !== stamp) {
           try {
             const value = await decodeStored(this.#format, kv);
