@@ -94,7 +94,7 @@ describeStores('a live map', (kind) => {
         changes++;
       });
       await other.delete('1', { fromKey: true });
-      await expect.poll(() => changes, { timeout: 20_000 }).toBe(KEYS - 1);
+      await expect.poll(() => changes).toBe(KEYS - 1);
       turn();
       expect([[...sizes], [...map]]).toEqual([[KEYS, 1], [['0', 1]]]);
       expect(longestMs).toBeLessThan(50);
