@@ -1,3 +1,4 @@
+import type { Compare } from '../base/wire/index.js';
 import { shareClass } from './across-packages.js';
 import type { Status } from './core/status.js';
 import { CANCELED, GrpcCode } from './core/status.js';
@@ -114,8 +115,11 @@ export interface KeelErrorDetail {
   readonly cause?: unknown;
   readonly compactRevision?: number;
   readonly mayHaveHappened?: boolean;
-  readonly key?: string;
-  readonly modRevision?: number;
+  readonly key?: string | undefined;
+  readonly modRevision?: number | undefined;
+  readonly user?: string | undefined;
+  readonly limit?: number | undefined;
+  readonly condition?: Readonly<Compare> | undefined;
 }
 
 /**
@@ -133,17 +137,23 @@ export class KeelError extends Error {
   declare readonly inDoubt?: number;
   /** gRPC status code; 2 (Unknown) for errors of the client itself. */
   readonly grpcCode: number;
-  /** Lowest revision that can be watched, with ERR_COMPACTED from a watch; else 0. */
+  /** With ERR_COMPACTED: the oldest revision that can still be read or watched. It is 0 if no member has told it. */
   readonly compactRevision: number;
   /**
-   * False if the request certainly changed nothing (rejected or never sent). True after a deadline, a cancel or a lost
-   * connection: a write may have been applied, or may still be.
+   * False if the request certainly changed nothing (a read, or a write that was rejected or never sent). True after a
+   * deadline, a cancel or a lost connection: a write may have been applied, or may still be.
    */
   readonly mayHaveHappened: boolean;
-  /** The key that the error is about, without the prefix of the namespace. */
+  /** The key that the error is about, or the start of its range, without the prefix of the namespace. Undefined if there are several. */
   readonly key: string | undefined;
   /** With ERR_INVALID_VALUE for a stored value: the revision of that value, which can guard its replacement. */
   readonly modRevision: number | undefined;
+  /** With ERR_PERMISSION_DENIED: the name in the client's option `auth`. Undefined for a token or a certificate. */
+  readonly user: string | undefined;
+  /** The limit in bytes that a request or response has exceeded. Undefined with ERR_REQUEST_TOO_LARGE, where the server does not tell it. */
+  readonly limit: number | undefined;
+  /** With ERR_GUARD_FAILED: the first condition of the guard that did not hold, as the object that you passed. */
+  readonly condition: Readonly<Compare> | undefined;
 
   constructor(code: ErrorCode | (string & {}), message: string, detail: KeelErrorDetail = {}) {
     super(message, detail.cause === undefined ? undefined : { cause: detail.cause });
@@ -153,6 +163,21 @@ export class KeelError extends Error {
     this.mayHaveHappened = detail.mayHaveHappened ?? false;
     this.key = detail.key;
     this.modRevision = detail.modRevision;
+    this.user = detail.user;
+    this.limit = detail.limit;
+    this.condition = detail.condition;
+  }
+
+  /** @internal returns a copy with other details, since subscribers or other calls may hold this error */
+  with(detail: KeelErrorDetail): KeelError {
+    const copy = new KeelError(this.code, this.message, { ...this, cause: this.cause, ...detail });
+    if (this.stack !== undefined) copy.stack = this.stack;
+    return copy;
+  }
+
+  /** @internal names the user, if this is a denial */
+  deniedTo(user: string | undefined): KeelError {
+    return this.code === 'ERR_PERMISSION_DENIED' ? this.with({ user }) : this;
   }
 
   /** @internal takes the stack of `origin`, made when the program called; its own shows only the connection's events */
@@ -171,6 +196,7 @@ export class KeelError extends Error {
     return new KeelError(codeOf(status), hasTimedOut ? 'the signal of the call timed out' : message, {
       grpcCode: status.code,
       cause: because,
+      limit: limitIn(status.message),
       mayHaveHappened:
         status.hasUnsettledAttempt || (status.sent && (UNCERTAIN.has(status.code) || status.message === NO_SPACE)),
     });
@@ -181,9 +207,9 @@ export class KeelError extends Error {
     return new KeelError(codeOf(end), end.message, { grpcCode: end.code, compactRevision: end.compactRevision });
   }
 
-  /** @internal */
-  static canceled(reason: unknown): KeelError {
-    return KeelError.fromStatus(CANCELED, reason);
+  /** @internal `sent` is false if the call has certainly written nothing */
+  static canceled(reason: unknown, { sent = true } = {}): KeelError {
+    return KeelError.fromStatus({ ...CANCELED, sent }, reason);
   }
 }
 
@@ -215,6 +241,12 @@ const UNCERTAIN: ReadonlySet<number> = new Set([
   GrpcCode.INTERNAL,
   GrpcCode.UNAVAILABLE,
 ]);
+
+/** grpc-go, grpc-js and Keel all write `larger than max (SIZE vs. LIMIT)`, with or without the dot. */
+function limitIn(message: string): number | undefined {
+  const limit = /larger than max \(\d+ vs\.? (\d+)\)/.exec(message)?.[1];
+  return limit === undefined ? undefined : Number(limit);
+}
 
 function codeOf(status: { code: number; message: string }): ErrorCode {
   return CODES.get(status.message) ?? GRPC_CODES[status.code] ?? 'ERR_UNKNOWN';

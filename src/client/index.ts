@@ -76,6 +76,6 @@ export type { PutAllEntries, PutAllOptions } from './values/put-all.js';
 export { type RegisterOptions, Registration, type RegistrationEvents } from './values/registration.js';
 export type { Isolation, StmOptions, Transaction } from './values/stm.js';
 export type { Change, InvalidOptions } from './values/stored.js';
-export type { UpdateOptions } from './values/update.js';
+export { DELETE, type Updated, type UpdateOptions } from './values/update.js';
 export { ValueWatch, type ValueWatchOptions, type WatchedChange } from './values/value-watch.js';
 export { type ValueOptions, type ValueResult, Values } from './values/values.js';

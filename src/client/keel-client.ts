@@ -104,7 +104,7 @@ const checkNames = optionCheck<object>(
       rootCertificate: 'tls.ca',
       certChain: 'tls.cert',
       privateKey: 'tls.key',
-      rejectUnauthorized: 'tls.insecureSkipVerify',
+      rejectUnauthorized: 'tls.insecureSkipVerify, which means the opposite',
       insecureSkipTlsVerify: 'tls.insecureSkipVerify',
       timeout: 'requestTimeoutMs',
       timeoutMs: 'requestTimeoutMs',

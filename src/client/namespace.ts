@@ -20,7 +20,7 @@ import type { RegisterOptions } from './values/registration.js';
 import { Registration } from './values/registration.js';
 import type { StmOptions, Transaction } from './values/stm.js';
 import { stm } from './values/stm.js';
-import type { UpdateOptions } from './values/update.js';
+import type { DELETE, Updated, UpdateOptions } from './values/update.js';
 import { update } from './values/update.js';
 import { Values } from './values/values.js';
 
@@ -54,14 +54,14 @@ export class Namespace extends BasicClient {
 
   /**
    * Reads a value, changes it and writes it back, and does so again if another writer came between. The key keeps its
-   * lease, unless you give a `ttl`. If `change` returns undefined, nothing is written.
+   * lease, unless you give a `ttl`. If `change` returns undefined, nothing is written. If it returns `DELETE`, the key is deleted.
    * @returns the value afterwards
    */
-  update(
+  update<R extends Bytes | undefined | typeof DELETE>(
     key: Bytes,
-    change: (old: Buffer | undefined) => Bytes | undefined | Promise<Bytes | undefined>,
+    change: (old: Buffer | undefined) => R | Promise<R>,
     options?: UpdateOptions,
-  ): Promise<Buffer | undefined> {
+  ): Promise<Updated<Buffer, R>> {
     return update(this, BYTES, key, change, options);
   }
 

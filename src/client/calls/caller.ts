@@ -101,14 +101,16 @@ export class Caller {
     const origin = this.keepsStacks ? new Error() : undefined;
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = readValues(options, CALL_RULES);
-      if (signal?.aborted) return reject(KeelError.canceled(signal.reason));
+      if (signal?.aborted) return reject(KeelError.canceled(signal.reason, { sent: false }));
       const url = endpoint === undefined || endpoint === null ? undefined : endpointText(endpoint);
       const observed = observeCall(path);
       const isCleanup = this.#isForCleanup;
       const settings = { repeat, timeoutMs, requireLeader, endpoint: url, isCleanup, onRetry: observed?.retried };
       const fail = (error: KeelError) => {
-        observed?.ended(error);
-        reject(error);
+        // A read changes nothing, and the leases that are granted like reads have no keys yet.
+        const known = repeat === 'read' ? error.with({ mayHaveHappened: false }) : error;
+        observed?.ended(known);
+        reject(known.deniedTo(this.core.user));
       };
       const onAbort = () => call.cancel();
       const call = this.core.unary(path, request, settings, (status, reply) => {

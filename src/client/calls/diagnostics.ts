@@ -2,7 +2,7 @@
 import { channel } from 'node:diagnostics_channel';
 import type { ClientEnv } from '../core/env.js';
 import type { Dialer } from '../core/transport.js';
-import type { KeelError } from '../errors.js';
+import { KeelError } from '../errors.js';
 import { withoutUser } from '../transport/endpoint.js';
 
 /** Message of `keel:call:start` and `keel:call:end`. Both get the same object. */
@@ -62,7 +62,7 @@ export function observeCall(path: string): ObservedCall | undefined {
   return {
     retried: (url, reason) => retry.publish({ call, endpoint: withoutUser(url), reason } satisfies RetryMessage),
     ended(error) {
-      if (error !== undefined) call.error = error;
+      if (error !== undefined) call.error = withoutData(error);
       end.publish(call);
     },
   };
@@ -73,5 +73,11 @@ export function publishReconnect(url: string, reason: string): void {
 }
 
 export function publishSessionLost(message: SessionLostMessage): void {
-  sessionLost.publish(message);
+  sessionLost.publish({ ...message, error: withoutData(message.error) });
+}
+
+/** A cause may have a key too: the error of an earlier call can be the reason of an abort, or of a lost lock. */
+function withoutData(error: KeelError): KeelError {
+  const cause = error.cause instanceof KeelError ? withoutData(error.cause) : error.cause;
+  return error.with({ key: undefined, condition: undefined, cause });
 }

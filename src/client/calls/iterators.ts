@@ -48,14 +48,14 @@ export function abortable<O extends { readonly signal?: AbortSignal | undefined 
     } finally {
       removeAbortListener(given, follow);
     }
-    if (signal.aborted && kind === 'finite') throw KeelError.canceled(signal.reason);
+    if (signal.aborted && kind === 'finite') throw KeelError.canceled(signal.reason, { sent: false });
     isComplete = true;
   }
   const generator = run();
   const next = generator.next.bind(generator);
   // After `return()`, a generator would report a normal end to a loop whose body was busy.
   let isCutShort = false;
-  generator.next = () => (isCutShort ? Promise.reject(KeelError.canceled(signal.reason)) : next());
+  generator.next = () => (isCutShort ? Promise.reject(KeelError.canceled(signal.reason, { sent: false })) : next());
   return onReturn(generator, () => {
     isCutShort = kind === 'finite' && !isComplete;
     stop.abort();

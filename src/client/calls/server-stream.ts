@@ -24,7 +24,7 @@ export async function* serverStream(
   request: Buffer,
   { endpoint, signal, timeoutMs }: ServerStreamOptions,
 ): AsyncGenerator<Buffer> {
-  if (signal?.aborted) throw KeelError.canceled(signal.reason);
+  if (signal?.aborted) throw KeelError.canceled(signal.reason, { sent: false });
   const queue: Buffer[] = [];
   let queuedBytes = 0;
   let end = null as Status | null;
@@ -51,14 +51,15 @@ export async function* serverStream(
   addAbortListener(signal, release);
   try {
     for (;;) {
-      if (signal?.aborted) throw KeelError.canceled(signal.reason);
+      if (signal?.aborted) throw KeelError.canceled(signal.reason, { sent: false });
       const reply = queue.shift();
       if (reply !== undefined) {
         queuedBytes -= reply.length;
         if (queue.length === 0) stream.resume();
         yield reply;
       } else if (end !== null) {
-        if (end.code !== GrpcCode.OK) throw KeelError.fromStatus(end);
+        if (end.code !== GrpcCode.OK)
+          throw KeelError.fromStatus(end).with({ mayHaveHappened: false }).deniedTo(core.user);
         return;
       } else {
         const { timers } = core.env;

@@ -11,7 +11,7 @@ export class Turns {
 
   /** Resolves when the turn is the caller's, who must `pass` it on. @throws KeelError ERR_CANCELED */
   async take(name: string, signal: AbortSignal): Promise<void> {
-    if (signal.aborted) throw KeelError.canceled(signal.reason);
+    if (signal.aborted) throw KeelError.canceled(signal.reason, { sent: false });
     const queue = this.#waiting.get(name);
     if (queue === undefined) return void this.#waiting.set(name, new Set());
     await new Promise<void>((resolve, reject) => {
@@ -21,7 +21,7 @@ export class Turns {
       };
       const giveUp = () => {
         queue.delete(start);
-        reject(KeelError.canceled(signal.reason));
+        reject(KeelError.canceled(signal.reason, { sent: false }));
       };
       queue.add(start);
       signal.addEventListener('abort', giveUp, { once: true });

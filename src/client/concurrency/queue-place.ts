@@ -8,7 +8,7 @@ import { markAbsolute } from '../messages/prefixed.js';
 import type { Header, KeyValue, OpResult, TxnResult } from '../messages/results.js';
 import type { RenewedLease } from '../recipe-parts/renewed-lease.js';
 import { sessionExpired } from '../recipe-parts/renewed-lease.js';
-import { following, hasCode, isTransient, nextChange, persist } from '../recipe-parts/waits.js';
+import { following, hasCode, isTransient, nextChange, persist, unsettled } from '../recipe-parts/waits.js';
 import { KvService } from '../services/kv.js';
 import { warnOfCollisions } from './collisions.js';
 import type { QueueKind } from './queue-keys.js';
@@ -218,7 +218,8 @@ export class Place {
     } catch (err) {
       if (isTransient(err) || (err as KeelError).mayHaveHappened) new Place(this.session, this.prefix).#sweep();
       if (!isTransient(err)) throw err;
-      return await kv.txn(txn, { signal, idempotent: true });
+      const again = kv.txn(txn, { signal, idempotent: true });
+      return await again.catch((last) => Promise.reject(err.mayHaveHappened ? unsettled(last) : last));
     } finally {
       ended.removeEventListener('abort', giveUp);
     }

@@ -54,7 +54,7 @@ export class TickClaim {
     while (seen === undefined || this.#mayReplace(this.#parse(seen))) {
       const { isOurs, stored } = await this.#replace(seen).catch((err) => Promise.reject(this.#unsettled(err)));
       if (isOurs) return true;
-      if (this.#guards.length > 0 && stored?.modRevision === seen?.modRevision) throw guardFailed();
+      if (this.#guards.length > 0 && stored?.modRevision === seen?.modRevision) throw guardFailed(this.#guards);
       seen = stored;
     }
     const newest = this.#parse(seen);
@@ -116,7 +116,8 @@ export class TickClaim {
   /** Explains the errors after which the tick may be claimed, although nobody runs it. */
   #unsettled(cause: KeelError): KeelError {
     const { code, grpcCode } = cause;
-    if (!['ERR_CANCELED', 'ERR_COMPACTED', 'ERR_FUTURE_REV'].includes(code)) return cause;
+    if (!['ERR_CANCELED', 'ERR_COMPACTED', 'ERR_FUTURE_REV', 'ERR_INTERNAL', 'ERR_UNKNOWN'].includes(code))
+      return cause;
     const message = `the job ${quoted(this.#key)} has not run here, but its tick may have been claimed: ${cause.message}`;
     return new KeelError(code, message, { grpcCode, cause, mayHaveHappened: true });
   }

@@ -50,6 +50,8 @@ export class ClientCore {
   readonly env: ClientEnv;
   readonly endpoints: Endpoints;
   readonly leases: LeaseKeeper;
+  /** The name with which the client logs in. */
+  readonly user: string | undefined;
   readonly #link: Link;
   readonly #options: CoreOptions;
   readonly #login: Login | null;
@@ -64,6 +66,7 @@ export class ClientCore {
     this.#options = options;
     this.endpoints = new Endpoints(env, dialer, options.endpoints, options.balance, options);
     const { credentials, authTimeoutMs } = options;
+    this.user = credentials?.name;
     const send = (request: Buffer, done: UnaryDone): void => {
       // A cleanup may need a new token.
       const settings = { repeat: 'read', timeoutMs: authTimeoutMs, requireLeader: false, isCleanup: true } as const;
@@ -74,7 +77,7 @@ export class ClientCore {
     const login = credentials && new Login(env, credentials, authTimeoutMs, send);
     this.#login = login;
     const tokens: TokenSource = new TokenSource(env.clock, login && ((done) => login.run(done)), options.token);
-    this.#link = { env, endpoints: this.endpoints, tokens, closed: false, isCleaningUp: false };
+    this.#link = { env, endpoints: this.endpoints, tokens, user: this.user, closed: false, isCleaningUp: false };
     this.leases = new LeaseKeeper(this.#link);
   }
 

@@ -105,6 +105,7 @@ export interface Link {
   readonly env: ClientEnv;
   readonly endpoints: Endpoints;
   readonly tokens: TokenSource;
+  readonly user: string | undefined;
   /** True once the client has begun to close. */
   closed: boolean;
   /** True while a closing client still makes the calls that release something. */

@@ -90,12 +90,17 @@ export class UnaryCall implements Call, ConnectionUser {
 
   /** Ends the call with Canceled; a late answer is dropped. */
   cancel(): void {
-    this.abort(this.#mayBeExecuted ? CANCELED : { ...CANCELED, sent: false });
+    this.abort(this.#interruptedBy(CANCELED));
   }
 
-  /** False for a write between attempts: it is retried only if it was certainly not executed. */
+  /** Returns the status for a call that ends for a reason outside of its attempts. */
+  #interruptedBy(status: Status): Status {
+    return this.#mayBeExecuted ? status : { ...status, sent: false };
+  }
+
+  /** False for a write between attempts of which none was executed. */
   get #mayBeExecuted(): boolean {
-    return this.#attempt !== null || this.#options.repeat !== 'write';
+    return this.#attempt !== null || this.#hasUnsettledAttempt || this.#options.repeat === 'read';
   }
 
   /**
@@ -115,7 +120,7 @@ export class UnaryCall implements Call, ConnectionUser {
 
   /** Ends the call because the client closes. A cleanup goes on, and waits less for a silent member. */
   closing(): void {
-    if (!this.#options.isCleanup) return this.abort(CLOSED);
+    if (!this.#options.isCleanup) return this.abort(this.#interruptedBy(CLOSED));
     if (this.#attemptTimer === null) return;
     this.#link.env.timers.clear(this.#attemptTimer);
     this.#tryNextAfter(CLOSING_ATTEMPT_MS);
@@ -135,7 +140,7 @@ export class UnaryCall implements Call, ConnectionUser {
       tokens.fetch((status) => {
         if (this.#finished) return;
         if (status === null) return this.#next();
-        if (!isLoginDelayed(status)) return this.#finish(status, null);
+        if (!isLoginDelayed(status)) return this.#finish(this.#interruptedBy(status), null);
         // The login has a timeout of its own, and may have begun long before this call.
         this.#lastFailure = status.cause ?? status;
         this.#wait(LOGIN_WAIT_MS);

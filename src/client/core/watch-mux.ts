@@ -55,6 +55,10 @@ export class WatchMux {
     this.#link.env.timers.defer(fn);
   }
 
+  get user(): string | undefined {
+    return this.#link.user;
+  }
+
   get idle(): boolean {
     return this.#watchers.size === 0;
   }

@@ -1,13 +1,17 @@
-import type { Compare } from '../../base/wire/index.js';
+import type { Compare, RequestOp } from '../../base/wire/index.js';
+import { makeRequestOp, makeTxnRequest, OpKind } from '../../base/wire/index.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import { wrongType } from './encode.js';
+import type { OpResult } from './results.js';
 
 /** The option of `put`, `delete`, `update` and `stm` that makes their write depend on a condition. */
 export interface GuardOptions {
   /** A condition such as `lock.guard()`, or a list of them. Unless all hold, nothing is written, and the call fails with ERR_GUARD_FAILED. */
   readonly guard?: Readonly<Compare> | readonly Readonly<Compare>[] | undefined;
 }
+
+type Guard = NonNullable<GuardOptions['guard']>;
 
 /** Conditions as etcd v2, Redis, HTTP and other clients spell them. A write that ignored one would overwrite or delete a key that should stay. */
 const CONDITION_NAMES = [
@@ -51,7 +55,27 @@ export function comparisonsOf(condition: Compare): Compare[] {
   return [first, ...(more as Compare[])];
 }
 
-export function guardFailed(): KeelError {
+/** The most comparisons, and bytes of them, that are sent twice. Beyond that, the store might reject a write that fits without the copies. */
+const PROBED_MAX = { comparisons: 64, bytes: 16 << 10 };
+
+/**
+ * Returns the transaction that runs an operation under a guard. Its other branch tries the conditions one by one, at the same
+ * revision, since a member does not say which has failed. The last condition needs no trial.
+ */
+export function guarded(guard: Guard, op: Readonly<RequestOp>) {
+  const compare = [guard].flat();
+  const all = compare.flatMap(comparisonsOf);
+  const bytes = all.reduce((sum, { key, rangeEnd, value }) => sum + key.length + rangeEnd.length + value.length, 0);
+  const probed = all.length <= PROBED_MAX.comparisons && bytes <= PROBED_MAX.bytes ? compare.slice(0, -1) : [];
+  const failure = probed.map((one) => makeRequestOp(OpKind.TXN, { ...makeTxnRequest(), compare: comparisonsOf(one) }));
+  return { compare, success: [op], failure };
+}
+
+/** @param trials the responses to the `failure` of `guarded` */
+export function guardFailed(guard: Guard, trials: readonly OpResult[] = []): KeelError {
+  const conditions = [guard].flat();
+  const failed = trials.findIndex((trial) => trial.type === 'txn' && !trial.succeeded);
+  const condition = trials.length === conditions.length - 1 ? conditions.at(failed) : undefined;
   const message = 'the guard does not hold, so nothing was written';
-  return new KeelError('ERR_GUARD_FAILED', message, { grpcCode: GrpcCode.FAILED_PRECONDITION });
+  return new KeelError('ERR_GUARD_FAILED', message, { grpcCode: GrpcCode.FAILED_PRECONDITION, condition });
 }

@@ -19,7 +19,7 @@ import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
 import { checkGuard, comparisonsOf, conditionAliases } from './guard.js';
-import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
+import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import { CLEAR_RANGE } from './option-values.js';
 
 /** ID of a lease, a signed 64-bit integer. 0n means no lease. */
@@ -91,13 +91,13 @@ export const GET_ALIASES = {
   sort: 'sortTarget and sortOrder',
   sortBy: 'sortTarget',
   sortField: 'sortTarget',
-  consistency: 'serializable',
+  consistency: 'serializable, which is true or false',
 };
 
 export const DELETE_NAMES = { ...RANGE_NAMES, prevKv: true } as const;
 export const DELETE_ALIASES = { ...RANGE_ALIASES, withPrevKv: 'prevKv' };
 
-const IN_TXN_ALIASES = { ...GUARD_ALIAS, ...conditionAliases('Txn.if(...)') };
+export const IN_TXN_ALIASES = { guard: 'Txn.if(...)', ...conditionAliases('Txn.if(...)') };
 
 const readPutOptions = optionsOf<PutOptions>('Op.put', PUT_NAMES, {
   ...PUT_ALIASES,

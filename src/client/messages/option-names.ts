@@ -7,7 +7,7 @@ import { readValues, rulesFor } from './option-values.js';
 
 export const CALL_NAMES = { timeoutMs: true, signal: true, requireLeader: true } as const;
 /** A call that takes no guard must refuse one, since it would write without it. */
-export const GUARD_ALIAS = { guard: 'txn({ compare, success })' };
+export const GUARD_ALIAS = { guard: 'a call that takes a guard: put, delete, update or stm' };
 export const CALL_ALIASES = { timeout: 'timeoutMs', deadline: 'timeoutMs', abortSignal: 'signal', ...GUARD_ALIAS };
 /** For a call that takes a signal, but no timeout. */
 export const TIMEOUT_AS_SIGNAL = {

@@ -11,6 +11,10 @@ export function markAbsolute<T extends object>(compare: T): T {
   return Object.freeze({ ...compare, [ABSOLUTE]: true });
 }
 
+export function isAbsolute(compare: object): boolean {
+  return ABSOLUTE in compare;
+}
+
 /** Moves a request of a namespace to the whole keyspace. An open range ends where the namespace does. */
 export function prefixed<T extends { readonly key: string; readonly rangeEnd?: string }>(
   prefix: string,
@@ -35,7 +39,7 @@ export function prefixedTxn(prefix: string, txn: wire.TxnRequest): wire.TxnReque
     );
   };
   return {
-    compare: txn.compare.map((compare) => (ABSOLUTE in compare ? compare : prefixed(prefix, compare))),
+    compare: txn.compare.map((compare) => (isAbsolute(compare) ? compare : prefixed(prefix, compare))),
     success: txn.success.map(operation),
     failure: txn.failure.map(operation),
   };

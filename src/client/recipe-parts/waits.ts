@@ -72,13 +72,19 @@ export function hasCode(err: unknown, code: KeelError['code']): boolean {
   return err instanceof KeelError && err.code === code;
 }
 
+/** Returns the error of a call whose write may be applied all the same, by an earlier or a later attempt. */
+export function unsettled(err: unknown): unknown {
+  return err instanceof KeelError ? err.with({ mayHaveHappened: true }) : err;
+}
+
 /** Repeats a call through outages, until the signal. A write needs a condition, since any attempt may be applied later. */
 export async function persist<T>(caller: Caller, signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
-  for (;;) {
+  for (let mayHaveHappened = false; ; ) {
     try {
       return await call();
     } catch (err) {
-      if (!isTransient(err)) throw err;
+      if (!isTransient(err)) throw mayHaveHappened ? unsettled(err) : err;
+      mayHaveHappened ||= err.mayHaveHappened;
     }
     await pause(caller, RETRY_MS, signal);
   }

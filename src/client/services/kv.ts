@@ -5,7 +5,9 @@ import { serverStream } from '../calls/server-stream.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { GuardOptions } from '../messages/guard.js';
-import { checkGuard, GUARD_ALIASES, guardFailed } from '../messages/guard.js';
+import { checkGuard, GUARD_ALIASES, guarded, guardFailed } from '../messages/guard.js';
+import type { Keyed } from '../messages/named-keys.js';
+import { oldestRead, onlyName, partsOf } from '../messages/named-keys.js';
 import type { DeleteOptions, GetOptions, PutOptions, TxnInput } from '../messages/ops.js';
 import {
   DELETE_ALIASES,
@@ -13,6 +15,7 @@ import {
   deleteRequest,
   GET_ALIASES,
   GET_NAMES,
+  IN_TXN_ALIASES,
   isReadOnly,
   Op,
   PUT_ALIASES,
@@ -26,6 +29,7 @@ import { CLEAR_RANGE, KEY_TTL } from '../messages/option-values.js';
 import { prefixed, prefixedTxn } from '../messages/prefixed.js';
 import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from '../messages/results.js';
 import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult, withJson } from '../messages/results.js';
+import { compactRevisionOf } from './compact-revision.js';
 import { KeyLeases } from './key-leases.js';
 
 const { KV } = wire;
@@ -50,7 +54,7 @@ const readDeleteOptions = callOptions(
   { ...DELETE_ALIASES, ...GUARD_ALIASES },
   CLEAR_RANGE,
 );
-const readTxnOptions = callOptions('txn', { idempotent: true });
+const readTxnOptions = callOptions('txn', { idempotent: true }, IN_TXN_ALIASES);
 const readCompactOptions = callOptions('compact', { physical: true });
 
 /** Keys and values. Reads are retried on other members; a write only if it was certainly not executed. */
@@ -78,17 +82,17 @@ export class KvService {
     if (options.guard) {
       const { lease = 0n, prevKv = false, ignoreValue = false, ignoreLease = false } = options;
       const put = Op.put(key, value, { lease, prevKv, ignoreValue, ignoreLease });
-      const { header, responses } = await this.txn(
-        { compare: [options.guard].flat(), success: [put] },
-        callPart(options),
-      );
+      const { header, responses } = await this.txn(guarded(options.guard, put), callPart(options));
       const [result] = responses;
-      if (result?.type !== 'put') throw guardFailed();
+      if (result?.type !== 'put') throw guardFailed(options.guard, responses);
       return withJson({ header, prevKv: result.prevKv });
     }
     const { prefix } = this.#caller;
-    const request = wire.encodePutRequest(prefixed(prefix, putRequest(key, value, options)));
-    const reply = await this.#caller.call(KV.Put.path, request, wire.PutResponse, 'write', options);
+    const own = putRequest(key, value, options);
+    const request = wire.encodePutRequest(prefixed(prefix, own));
+    const reply = await this.#caller
+      .call(KV.Put.path, request, wire.PutResponse, 'write', options)
+      .catch((err) => this.#fail(err, [own], options));
     return toPutResult(reply, prefix.length);
   }
 
@@ -126,8 +130,11 @@ export class KvService {
   async get(key: Bytes, options: GetOptions & CallOptions = {}): Promise<RangeResult> {
     options = readGetOptions(options);
     const { prefix } = this.#caller;
-    const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
-    const reply = await this.#caller.call(KV.Range.path, request, wire.RangeResponse, 'read', options);
+    const own = rangeRequest(key, options);
+    const request = wire.encodeRangeRequest(prefixed(prefix, own));
+    const reply = await this.#caller
+      .call(KV.Range.path, request, wire.RangeResponse, 'read', options)
+      .catch((err) => this.#fail(err, [own], options));
     return toRangeResult(reply, prefix.length);
   }
 
@@ -146,10 +153,15 @@ export class KvService {
   async *#chunks(key: Bytes, options: GetOptions & CallOptions, signal: AbortSignal): AsyncGenerator<RangeResult> {
     const { prefix } = this.#caller;
     const { timeoutMs = this.#caller.timeoutMs } = options;
-    const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
-    for await (const reply of serverStream(this.#caller, KV.RangeStream.path, request, { signal, timeoutMs })) {
-      const { rangeResponse } = wire.RangeStreamResponse.decode(reply);
-      if (rangeResponse !== null) yield toRangeResult(rangeResponse, prefix.length);
+    const own = rangeRequest(key, options);
+    const request = wire.encodeRangeRequest(prefixed(prefix, own));
+    try {
+      for await (const reply of serverStream(this.#caller, KV.RangeStream.path, request, { signal, timeoutMs })) {
+        const { rangeResponse } = wire.RangeStreamResponse.decode(reply);
+        if (rangeResponse !== null) yield toRangeResult(rangeResponse, prefix.length);
+      }
+    } catch (err) {
+      await this.#fail(err, [own], { signal, timeoutMs });
     }
   }
 
@@ -165,15 +177,17 @@ export class KvService {
 
   async #delete(range: wire.DeleteRangeRequest, options: GuardOptions & CallOptions): Promise<DeleteResult> {
     if (options.guard) {
-      const success = [wire.makeRequestOp(wire.OpKind.DELETE_RANGE, range)];
-      const { header, responses } = await this.txn({ compare: [options.guard].flat(), success }, callPart(options));
+      const op = wire.makeRequestOp(wire.OpKind.DELETE_RANGE, range);
+      const { header, responses } = await this.txn(guarded(options.guard, op), callPart(options));
       const [result] = responses;
-      if (result?.type !== 'delete') throw guardFailed();
+      if (result?.type !== 'delete') throw guardFailed(options.guard, responses);
       return withJson({ header, deleted: result.deleted, prevKvs: result.prevKvs });
     }
     const { prefix } = this.#caller;
     const request = wire.encodeDeleteRangeRequest(prefixed(prefix, range));
-    const reply = await this.#caller.call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options);
+    const reply = await this.#caller
+      .call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options)
+      .catch((err) => this.#fail(err, [range], options));
     return toDeleteResult(reply, prefix.length);
   }
 
@@ -188,16 +202,13 @@ export class KvService {
   ): Promise<TxnResult> {
     options = readTxnOptions(options);
     const { prefix } = this.#caller;
-    const request = prefixedTxn(prefix, txnRequest(txn));
+    const own = txnRequest(txn);
+    const request = prefixedTxn(prefix, own);
     const asWrite = options.idempotent ? 'idempotent' : 'write';
     const repeat = isReadOnly(request) ? 'read' : asWrite;
-    const reply = await this.#caller.call(
-      KV.Txn.path,
-      wire.encodeTxnRequest(request),
-      wire.TxnResponse,
-      repeat,
-      options,
-    );
+    const reply = await this.#caller
+      .call(KV.Txn.path, wire.encodeTxnRequest(request), wire.TxnResponse, repeat, options)
+      .catch((err) => this.#fail(err, partsOf(own), options));
     return toTxnResult(reply, prefix.length);
   }
 
@@ -211,12 +222,24 @@ export class KvService {
     options: CallOptions & { readonly physical?: boolean | undefined } = {},
   ): Promise<{ header: Header }> {
     options = readCompactOptions(options);
-    const reply = await this.#caller.ask(
-      KV.Compact,
-      { revision, physical: options.physical ?? false },
-      'write',
-      callPart(options),
-    );
+    const reply = await this.#caller
+      .ask(KV.Compact, { revision, physical: options.physical ?? false }, 'write', callPart(options))
+      .catch(async (err: KeelError) => {
+        if (err.code !== 'ERR_COMPACTED') throw err;
+        // The revision may be that of the last compaction, which can still be watched.
+        const before = Math.max(1, revision - 1);
+        throw err.with({ compactRevision: await compactRevisionOf(this.#caller, { key: '\0' }, before, options) });
+      });
     return { header: toHeader(reply.header) };
+  }
+
+  /** Throws the error of a request with what the server's text leaves out. */
+  async #fail(err: unknown, parts: readonly Keyed[], options: CallOptions): Promise<never> {
+    if (!(err instanceof KeelError)) throw err;
+    const key = onlyName(parts);
+    const read = err.code === 'ERR_COMPACTED' ? oldestRead(parts) : undefined;
+    if (read === undefined) throw err.with({ key });
+    const range = prefixed(this.#caller.prefix, read);
+    throw err.with({ key, compactRevision: await compactRevisionOf(this.#caller, range, read.revision, options) });
   }
 }

@@ -10,6 +10,7 @@ import { KeelError } from '../errors.js';
 import type { Bytes, KeyRange } from '../messages/bytes.js';
 import { resolveRange } from '../messages/bytes.js';
 import { checked } from '../messages/encode.js';
+import { nameOf } from '../messages/named-keys.js';
 import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from '../messages/option-names.js';
 import { prefixed } from '../messages/prefixed.js';
 import type { Header, WatchEvent } from '../messages/results.js';
@@ -150,7 +151,13 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       created: (revision) => this.#emit('created', revision),
       batch: (batch) => this.#arrived(batch),
       interrupted: (nextRevision) => this.#emit('interrupted', nextRevision),
-      ended: (end) => this.#ended(KeelError.fromWatchEnd(end).calledAt(origin)),
+      ended: (end) =>
+        this.#ended(
+          KeelError.fromWatchEnd(end)
+            .calledAt(origin)
+            .deniedTo(mux.user)
+            .with({ key: nameOf(own) }),
+        ),
     });
     (this as EventEmitter).on('newListener', (name: string | symbol) => {
       if (name === 'batch' || name === 'event') mux.defer(() => this.#flow());

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { quoted, toBuffer } from '../messages/bytes.js';
-import { LITERALS, Rewrite } from './json-rewrite.js';
+import { hasOwnSpelling, LITERALS, Rewrite } from './json-rewrite.js';
 import { strandsUnknownField, unknownFields } from './unknown-fields.js';
 
 /** A validator of Zod, Valibot, ArkType or any other library that follows standardschema.dev, version 1. */
@@ -24,6 +24,8 @@ interface Issue {
 export interface Format<Out, In = Out> {
   decode(key: Bytes, bytes: Buffer): Out | Promise<Out>;
   encode(key: Bytes, value: In): Buffer;
+  /** Whether `value`, fresh from `decode`, has all of `stored`. That spares `keepHidden`, which costs far more. */
+  showsAll?(stored: Buffer, value: Out): boolean;
   /** Returns `written` with the parts of `stored` that `decode` does not show, for a value that was read and is written back. */
   keepHidden?(key: Bytes, stored: Buffer, written: Buffer): Promise<Buffer>;
 }
@@ -55,6 +57,10 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
   };
   return {
     decode,
+    showsAll(stored, value) {
+      const text = withoutMark(`${stored}`);
+      return !hasOwnSpelling(text) && (standard === undefined || includes(value, JSON.parse(text)));
+    },
     async keepHidden(key, stored, written) {
       const old = withoutMark(`${stored}`);
       // The program may replace a value that it could not read. Nothing of that value is kept.
@@ -71,7 +77,9 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
     },
     encode(key, value) {
       try {
-        return Buffer.from(JSON.stringify(value, refuseLossyJson) ?? refuse(`a value of type ${typeof value}`));
+        const text = JSON.stringify(value) ?? refuse(`a value of type ${typeof value}`);
+        refuseLossyJson('', value);
+        return Buffer.from(text);
       } catch (err) {
         throw invalid(key, `cannot be written as JSON: ${(err as Error).message}`, err);
       }
@@ -81,6 +89,22 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
 
 const LOSES_FIELDS = 'would lose fields that the schema does not know';
 const PASS_THEM = 'let the schema pass unknown fields, as looseObject does, or replace the whole value with put';
+
+/** Whether a schema's result has each part of the parsed JSON in its place. It may have further fields, such as defaults. */
+function includes(result: unknown, parsed: unknown): boolean {
+  if (typeof parsed !== 'object' || parsed === null) return result === parsed;
+  if (typeof result !== 'object' || result === null || Array.isArray(result) !== Array.isArray(parsed)) return false;
+  if (Array.isArray(parsed)) {
+    const list = result as unknown[];
+    return list.length === parsed.length && parsed.every((element, i) => includes(list[i], element));
+  }
+  for (const name in parsed) {
+    if (!Object.hasOwn(result, name) || !includes((result as Fields)[name], (parsed as Fields)[name])) return false;
+  }
+  return true;
+}
+
+type Fields = Record<string, unknown>;
 
 /** Returns as much of a schema's result as JSON can show. What it cannot show counts as hidden from the program. */
 function jsonOf(value: unknown): string {
@@ -114,7 +138,7 @@ function parse(key: Bytes, text: string): unknown {
     // The parser's message quotes the value, which may be a secret.
     throw invalid(key, 'is not JSON', err);
   }
-  for (const [literal] of /\d{16}/.test(text) ? text.matchAll(LITERALS) : []) {
+  for (const [literal] of /(?:^|[\s:,[])-?\d{16}/.test(text) ? text.matchAll(LITERALS) : []) {
     if (/^-?\d{16,}$/.test(literal) && isRounded(literal)) {
       throw invalid(key, `has the integer ${literal}, which a JavaScript number would round: read it as text`);
     }
@@ -128,11 +152,18 @@ function isRounded(integer: string): boolean {
   return exponent === undefined || digits.padEnd(Number(exponent) + (integer[0] === '-' ? 2 : 1), '0') !== integer;
 }
 
-/** Refuses what JSON.stringify would silently turn into `null` or `{}`. */
-function refuseLossyJson(_name: string, value: unknown): unknown {
+/** Refuses what JSON.stringify has silently turned into `null` or `{}`. A replacer could do that too, at several times the cost. */
+function refuseLossyJson(name: string | number, given: unknown): void {
+  const hasOwnForm = typeof given === 'object' && typeof (given as Date | null)?.toJSON === 'function';
+  const value: unknown = hasOwnForm ? (given as Date).toJSON(`${name}`) : given;
   if (typeof value === 'number' && !Number.isFinite(value)) refuse(String(value));
+  if (typeof value !== 'object' || value === null) return;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) refuseLossyJson(i, value[i]);
+    return;
+  }
   if (value instanceof Map || value instanceof Set || value instanceof Promise) refuse(`a ${value.constructor.name}`);
-  return value;
+  for (const field of Object.keys(value)) refuseLossyJson(field, (value as Fields)[field]);
 }
 
 function refuse(what: string): never {
@@ -145,5 +176,8 @@ function describe({ message, path = [] }: Issue): string {
 }
 
 function invalid(key: Bytes, problem: string, cause?: unknown): KeelError {
-  return new KeelError('ERR_INVALID_VALUE', `the value of ${quoted(key)} ${problem}`, { cause });
+  return new KeelError('ERR_INVALID_VALUE', `the value of ${quoted(key)} ${problem}`, {
+    cause,
+    key: `${toBuffer(key)}`,
+  });
 }

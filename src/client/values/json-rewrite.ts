@@ -11,6 +11,15 @@ type Fields = { [name: string]: Tagged };
 /** Strings and numbers of a JSON text. */
 export const LITERALS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
+/** Numbers that JavaScript may print in another way: all but the integers of up to 15 digits. It also matches inside strings. */
+const ODD_NUMBERS = /(?:^|[\s:,[])(-?\d+[.eE][\d.eE+-]+|-?\d{16,}|-0)(?=[\s,\]}]|$)/g;
+
+/** Whether a JSON text may have a number whose spelling is lost when it is parsed and printed, such as 1.10. */
+export function hasOwnSpelling(json: string): boolean {
+  for (const [, number] of json.matchAll(ODD_NUMBERS)) if (`${Number(number)}` !== number) return true;
+  return false;
+}
+
 /** A field of the stored value. */
 export interface StoredField {
   readonly name: string;

@@ -9,7 +9,7 @@ import type { LeaseId } from '../messages/ops.js';
 import { Compare, Op } from '../messages/ops.js';
 import { GUARD_ALIAS, optionsOf } from '../messages/option-names.js';
 import { grant, RenewedLease, sessionExpired } from '../recipe-parts/renewed-lease.js';
-import { following, hasCode, isTransient, nextChange, pause, persist } from '../recipe-parts/waits.js';
+import { following, hasCode, isTransient, nextChange, pause, persist, unsettled } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { Format } from './formats.js';
 
@@ -182,7 +182,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
     } catch (err) {
       if (isTransient(err)) {
         this.#isBehind = true;
-        for (const update of updates) update.reject(err);
+        for (const update of updates) update.reject(unsettled(err));
       } else if (newest === undefined) {
         // The renewals or the watch of the key meet any other lasting error too, and report it.
         this.#isBehind = hasCode(err, 'ERR_NO_SPACE');
@@ -226,7 +226,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
     if (last?.alive) return last;
     const { signal } = this.#stop;
     const lease = await grant(this.#client, this.#ttl, signal);
-    if (signal.aborted) throw KeelError.canceled(signal.reason);
+    if (signal.aborted) throw KeelError.canceled(signal.reason, { sent: false });
     const session = new RenewedLease(this.#client, lease, this.#ttl);
     this.#sessions.push(session);
     this.#leases.add(lease);

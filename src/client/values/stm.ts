@@ -1,17 +1,18 @@
 import type { CallOptions } from '../calls/caller.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
-import { fromKey, quoted, toKey } from '../messages/bytes.js';
+import { fromKey, toKey } from '../messages/bytes.js';
 import { wrongType } from '../messages/encode.js';
 import type { GuardOptions } from '../messages/guard.js';
-import { checkGuard, GUARD_ALIASES, guardFailed } from '../messages/guard.js';
+import { checkGuard, conditionAliases, GUARD_ALIASES, guarded, guardFailed } from '../messages/guard.js';
 import type { PutOptions } from '../messages/ops.js';
-import { Compare, Op } from '../messages/ops.js';
+import { Compare, Op, PUT_ALIASES, PUT_NAMES, putRequest } from '../messages/ops.js';
 import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../messages/option-names.js';
 import type { KeyValue } from '../messages/results.js';
 import { hasCode, isTransient, pause } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { Format } from './formats.js';
+import { decodeStored } from './stored.js';
 
 const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads', 'read-committed'] as const;
 
@@ -28,7 +29,7 @@ export interface StmOptions extends CallOptions, GuardOptions {
 export interface Transaction<Out, In = Out> {
   /** Reads a value, or what this transaction has written; undefined for a missing key. */
   get(key: Bytes): Promise<Out | undefined>;
-  /** Writes a value at the commit. As with any put, the key loses its lease, unless you set `ignoreLease` or `lease`. */
+  /** Writes a value at the commit. A key that the function has read keeps its lease, unless you set `lease`; 0n removes it. */
   put(key: Bytes, value: In, options?: Pick<PutOptions, 'lease' | 'ignoreLease'>): void;
   /** Deletes a key at the commit. */
   delete(key: Bytes): void;
@@ -39,6 +40,14 @@ const readStmOptions = optionsOf<StmOptions>(
   { ...CALL_NAMES, guard: true, isolation: true },
   { ...CALL_ALIASES, ...GUARD_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
 );
+
+const GUARD_OF_STM = 'stm(work, { guard })';
+const readPutOptions = optionsOf<PutOptions>('tx.put', PUT_NAMES, {
+  ...PUT_ALIASES,
+  ...conditionAliases(GUARD_OF_STM),
+  guard: GUARD_OF_STM,
+  ttl: 'lease (see lease.grant)',
+});
 
 /** Longest random pause after a conflict. Without pauses, n contenders need n² attempts. */
 const BACKOFF_MS_MAX = 1000;
@@ -58,52 +67,45 @@ export async function stm<Out, In, R>(
     const attempt = new Attempt(client, format, isolation, call);
     try {
       const result = await work(attempt);
-      if (await attempt.commit(guard)) {
-        if (attempt.madePermanent !== null) warnOfLostLease(client, attempt.madePermanent);
-        return result;
-      }
+      if (await attempt.commit(guard)) return result;
     } catch (err) {
       if (!attempt.isCompacted) throw err;
     }
     const limitMs = Math.min(BACKOFF_MS_MAX, 2 ** conflicts);
-    if (conflicts > 0) await pause(client.caller, client.caller.core.env.rng.below(limitMs), call.signal);
+    if (conflicts === 0) continue;
+    await pause(client.caller, client.caller.core.env.rng.below(limitMs), call.signal).catch((err: KeelError) => {
+      throw err.with({ mayHaveHappened: false });
+    });
   }
 }
 
-/** The clients that have warned of a lost lease. */
-const warned = new WeakSet<object>();
-
-/** Keeping the lease instead would delete keys that programs make permanent in this way, as they can with Go's STM. */
-function warnOfLostLease({ caller }: BasicClient, key: Buffer): void {
-  if (warned.has(caller.core)) return;
-  warned.add(caller.core);
-  process.emitWarning(
-    `stm: the key ${quoted(key)} had a ttl or a lease, and will now never expire. ` +
-      'Give tx.put the option { ignoreLease: true } to keep the lease, or { lease: 0n } to remove it without this warning',
-    { code: 'WARN_LEASE_REMOVED' },
-  );
-}
-
 interface Write {
-  readonly op: Op;
   /** Null for a deletion. */
   readonly value: Buffer | null;
-  /** The options of a put that changes the stored value. Missing where nothing of that value is to be kept. */
-  readonly options?: PutOptions;
+  readonly options: PutOptions;
+  /** Set after a deletion, when nothing of the stored key is to be kept. */
+  readonly isNew: boolean;
+  /** Set once `value` is known to fit the format. */
+  isChecked: boolean;
+}
+
+/** Whether a put says what becomes of the key's lease. Null counts as absent, as in all options. */
+function namesLease({ lease, ignoreLease }: PutOptions): boolean {
+  return (lease ?? ignoreLease) !== undefined;
 }
 
 /** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
 export class Attempt<Out, In> implements Transaction<Out, In> {
   /** Whether the revision of its reads was compacted under it. */
   isCompacted = false;
-  /** A key that the function has read with a lease, and written without a word about that lease. */
-  madePermanent: Buffer | null = null;
   readonly #client: BasicClient;
   readonly #format: Format<Out, In>;
   readonly #isolation: Isolation;
   readonly #call: CallOptions;
   readonly #reads = new Map<string, Promise<KeyValue | undefined>>();
   readonly #writes = new Map<string, Write>();
+  /** The keys of whose stored value the function has seen every field and digit. */
+  readonly #shownWhole = new Set<string>();
   /** Revision of the first read, at which the serializable levels read all keys. */
   #snapshot: Promise<number> | null = null;
   #isOver = false;
@@ -116,22 +118,35 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
   }
 
   async get(key: Bytes): Promise<Out | undefined> {
-    const written = this.#writes.get(toKey(key));
-    const bytes = written === undefined ? (await this.read(key))?.value : written.value;
-    return bytes ? await this.#format.decode(key, bytes) : undefined;
+    const name = toKey(key);
+    const written = this.#writes.get(name);
+    if (written !== undefined) {
+      if (written.value === null) return undefined;
+      const value = await this.#format.decode(key, written.value);
+      written.isChecked = true;
+      return value;
+    }
+    const kv = await this.read(key);
+    if (kv === undefined) return undefined;
+    const value = await decodeStored(this.#format, kv);
+    // This is asked now, since the function may change the value in place.
+    if (!this.#shownWhole.has(name) && this.#format.showsAll?.(kv.value, value)) this.#shownWhole.add(name);
+    return value;
   }
 
-  put(key: Bytes, value: In, options: PutOptions = {}): void {
+  put(key: Bytes, value: In, given?: PutOptions): void {
+    const options = readPutOptions(given);
     const bytes = this.#format.encode(key, value);
-    const write = { op: Op.put(key, bytes, options), value: bytes };
+    // An argument of the wrong type fails here, where the stack shows the function's line.
+    putRequest(key, bytes, options);
     const earlier = this.#writes.get(toKey(key));
-    // After a deletion the value is a new one.
-    if (earlier !== undefined && earlier.options === undefined) return this.#write(key, write);
-    this.#write(key, { ...write, options: { ...options } });
+    const { lease, ignoreLease } = namesLease(options) || earlier === undefined ? options : earlier.options;
+    const isNew = earlier?.isNew ?? false;
+    this.#write(key, { value: bytes, options: { ...options, lease, ignoreLease }, isNew, isChecked: false });
   }
 
   delete(key: Bytes): void {
-    this.#write(key, { op: Op.delete(key), value: null });
+    this.#write(key, { value: null, options: {}, isNew: true, isChecked: true });
   }
 
   /** Reads a key from the store, once. */
@@ -157,6 +172,7 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
     }
     if (this.#isolation === 'read-committed') seen.clear();
     const compare = [...seen].map(([name, revision]) => Compare.modRevision(fromKey(name), '=', revision));
+    if (this.#isolation === 'read-committed') compare.push(...(await this.#unchangedLeases()));
     if (this.#isolation === 'serializable-snapshot' && this.#snapshot !== null) {
       const after = (await this.#snapshot) + 1;
       for (const name of this.#writes.keys()) {
@@ -165,11 +181,11 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
     }
     // The guard has an outer transaction of its own, so that its failure does not look like a conflict.
     const isGuarded = guard !== undefined && this.#writes.size > 0;
-    const txn = isGuarded ? { compare: [guard].flat(), success: [Op.txn({ compare, success })] } : { compare, success };
+    const txn = isGuarded ? guarded(guard, Op.txn({ compare, success })) : { compare, success };
     const send = async ({ idempotent }: { idempotent: boolean }): Promise<boolean> => {
       const { succeeded, responses } = await this.#client.txn(txn, { ...this.#call, idempotent });
       if (!isGuarded) return succeeded;
-      if (responses[0]?.type !== 'txn') throw guardFailed();
+      if (!succeeded || responses[0]?.type !== 'txn') throw guardFailed(guard, responses);
       return responses[0].succeeded;
     };
     try {
@@ -185,17 +201,27 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
   }
 
   /** Refuses a value that its readers would refuse, and keeps what the function could not see of a value that it read. */
-  async #checked(name: string, { op, value, options }: Write): Promise<Op> {
-    if (value === null) return op;
+  async #checked(name: string, { value, options, isNew, isChecked }: Write): Promise<Op> {
     const key = fromKey(name);
-    await this.#format.decode(key, value);
-    if (options === undefined || !this.#reads.has(name)) return op;
+    if (value === null) return Op.delete(key);
+    if (!isChecked) await this.#format.decode(key, value);
+    if (isNew || !this.#reads.has(name)) return Op.put(key, value, options);
     const stored = await this.#reads.get(name);
     // etcd refuses `ignoreLease` for a key that is new.
     if (stored === undefined) return Op.put(key, value, { ...options, ignoreLease: false });
-    if (stored.lease !== 0n && options.lease === undefined && !options.ignoreLease) this.madePermanent = key;
-    if (this.#format.keepHidden === undefined) return op;
-    return Op.put(key, await this.#format.keepHidden(key, stored.value, value), options);
+    const whole = this.#shownWhole.has(name) ? value : await this.#format.keepHidden?.(key, stored.value, value);
+    const keepsLease = stored.lease !== 0n && !namesLease(options);
+    return Op.put(key, whole ?? value, keepsLease ? { ...options, ignoreLease: true } : options);
+  }
+
+  /** `read-committed` compares no revisions. But a key that has expired, or has got a lease, must not become permanent. */
+  async #unchangedLeases(): Promise<Compare[]> {
+    const compare: Compare[] = [];
+    for (const [name, { options, isNew }] of this.#writes) {
+      if (isNew || namesLease(options) || !this.#reads.has(name)) continue;
+      compare.push(Compare.lease(fromKey(name), '=', (await this.#reads.get(name))?.lease ?? 0n));
+    }
+    return compare;
   }
 
   #write(key: Bytes, write: Write): void {

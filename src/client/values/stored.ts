@@ -23,6 +23,6 @@ export async function decodeStored<T>(format: Format<T, never>, { key, value, mo
     return await format.decode(key, value);
   } catch (err) {
     if (!(err instanceof KeelError)) throw err;
-    throw new KeelError(err.code, err.message, { cause: err.cause, key: `${key}`, modRevision });
+    throw err.with({ key: `${key}`, modRevision });
   }
 }

@@ -18,6 +18,12 @@ export interface UpdateOptions extends CallOptions, GuardOptions {
   readonly ttl?: number | undefined;
 }
 
+/** What the function of `update` returns to delete the key. */
+export const DELETE: unique symbol = Symbol.for('keel.DELETE');
+
+/** Result of an `update` whose function returns `R`. It can be undefined only if `R` can be undefined or `DELETE`. */
+export type Updated<Out, R> = R extends typeof DELETE ? undefined : undefined extends R ? Out | undefined : Out;
+
 const readOptions = optionsOf<UpdateOptions>(
   'update',
   { ...CALL_NAMES, guard: true, ttl: true },
@@ -25,35 +31,35 @@ const readOptions = optionsOf<UpdateOptions>(
   { ttl: KEY_TTL },
 );
 
-export async function update<Out, In>(
+export async function update<Out, In, R extends In | undefined | typeof DELETE>(
   client: BasicClient,
   format: Format<Out, In>,
   key: Bytes,
-  change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+  change: (old: Out | undefined) => R | Promise<R>,
   options?: UpdateOptions,
-): Promise<Out | undefined> {
+): Promise<Updated<Out, R>> {
   const { ttl, ...rest } = readOptions(options);
   const leases = new KeyLeases(client.caller);
-  let previous = 0n;
+  /** The lease that the latest attempt takes from the key. */
+  let freed = 0n;
   /** The lease of the latest attempt. Each attempt has its own, so that conflicts and a slow `change` do not shorten the ttl. */
   let granted: LeaseId | undefined;
   const work = async (tx: Attempt<Out, In>) => {
     leases.release(granted);
     granted = undefined;
     const value = await change(await tx.get(key));
-    if (value !== undefined) {
-      previous = (await tx.read(key))?.lease ?? 0n;
+    if (value === DELETE) tx.delete(key);
+    else if (value !== undefined) {
       if (ttl !== undefined) granted = await leases.grant(key, ttl, callPart(rest));
-      tx.put(key, value, { lease: granted ?? previous });
+      tx.put(key, value as In, { lease: granted });
     }
-    return await tx.get(key);
+    freed = value === DELETE || granted !== undefined ? ((await tx.read(key))?.lease ?? 0n) : 0n;
+    return (await tx.get(key)) as Updated<Out, R>;
   };
   try {
     const result = await stm(client, format, work, { ...rest, isolation: 'serializable' });
-    if (granted !== undefined) {
-      if (leases.isGrantedFor(key, previous)) leases.release(previous);
-      leases.remember(key, granted);
-    }
+    if (leases.isGrantedFor(key, freed)) leases.release(freed);
+    if (granted !== undefined) leases.remember(key, granted);
     return result;
   } catch (err) {
     if (!(err as KeelError | undefined)?.mayHaveHappened) leases.release(granted);

@@ -2,7 +2,7 @@ import type { CallOptions } from '../calls/caller.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { GuardOptions } from '../messages/guard.js';
 import { GUARD_ALIASES } from '../messages/guard.js';
-import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from '../messages/option-names.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf, RANGE_ALIASES, RANGE_NAMES } from '../messages/option-names.js';
 import type { Header, PutResult } from '../messages/results.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { WriteOptions } from '../services/kv.js';
@@ -19,7 +19,8 @@ import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
 import type { StmOptions, Transaction } from './stm.js';
 import { stm } from './stm.js';
-import type { UpdateOptions } from './update.js';
+import { decodeStored } from './stored.js';
+import type { DELETE, Updated, UpdateOptions } from './update.js';
 import { update } from './update.js';
 import type { ValueWatchOptions } from './value-watch.js';
 import { ValueWatch } from './value-watch.js';
@@ -46,18 +47,24 @@ const readGetOptions = optionsOf<ValueOptions>(
   { ...CALL_NAMES, revision: true, serializable: true },
   { ...CALL_ALIASES, rev: 'revision', prefix: 'entries(prefix)', rangeEnd: 'entries(key, { rangeEnd })' },
 );
+/** The same call on the client would reach the keys of all namespaces. */
+const ON_THE_NAMESPACE = 'the same call on the namespace that this view was made of, without .json() or .text()';
 const readDeleteOptions = optionsOf<GuardOptions & CallOptions>(
   'delete',
   { ...CALL_NAMES, guard: true },
   {
     ...CALL_ALIASES,
     ...GUARD_ALIASES,
-    prefix: 'client.delete(key, { prefix: true })',
-    fromKey: 'client.delete(key, { fromKey: true })',
-    rangeEnd: 'client.delete(key, { rangeEnd })',
+    ...Object.fromEntries(Object.keys({ ...RANGE_NAMES, ...RANGE_ALIASES }).map((name) => [name, ON_THE_NAMESPACE])),
   },
 );
-const readLiveOptions = signalOnly('live');
+/** A signal with a timeout would end the map, and not only its start. */
+const START_TIMEOUT = "the client's requestTimeoutMs, which limits the start";
+const readLiveOptions = optionsOf<object>(
+  'live',
+  { signal: true },
+  { abortSignal: 'signal', timeout: START_TIMEOUT, timeoutMs: START_TIMEOUT },
+);
 
 /**
  * The keys of a client or namespace, with values as text or JSON. Values are read as `Out` and written as `In`; one that
@@ -83,7 +90,7 @@ export class Values<Out, In = Out> {
     const { header, kvs } = await this.#client.get(key, readGetOptions(options));
     const [kv] = kvs;
     if (kv === undefined) return { header, value: undefined, modRevision: 0 };
-    return { header, value: await this.#format.decode(key, kv.value), modRevision: kv.modRevision };
+    return { header, value: await decodeStored(this.#format, kv), modRevision: kv.modRevision };
   }
 
   /** Checks a value and writes it. */
@@ -107,11 +114,11 @@ export class Values<Out, In = Out> {
   }
 
   /** As Namespace.update, with decoded values. */
-  update(
+  update<R extends In | undefined | typeof DELETE>(
     key: Bytes,
-    change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+    change: (old: Out | undefined) => R | Promise<R>,
     options?: UpdateOptions,
-  ): Promise<Out | undefined> {
+  ): Promise<Updated<Out, R>> {
     return update(this.#client, this.#format, key, change, options);
   }
 

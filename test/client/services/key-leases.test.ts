@@ -1,7 +1,7 @@
 /** The leases of puts with a `ttl`. */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../src/base/util/rng.js';
-import type { KeelClient } from '../../../src/client/index.js';
+import type { KeelClient, Transaction } from '../../../src/client/index.js';
 import { Compare, Op } from '../../../src/client/index.js';
 import { extended } from '../../support/vitest/tiers.js';
 import { DENIED, fails, losesAnswer } from '../concurrency/line.js';
@@ -101,18 +101,34 @@ describe('with a real member', extended, () => {
 });
 
 test.each([
-  [undefined, { expires: false, warnings: 1 }],
-  [{ lease: 0n }, { expires: false, warnings: 0 }],
-  [{ ignoreLease: true }, { expires: true, warnings: 0 }],
+  [[undefined], true],
+  [[{ ignoreLease: true }], true],
+  [[{ lease: 0n }], false],
+  [[{ ignoreLease: false }], false],
+  [[{ lease: 0n }, undefined], false],
 ])(
-  'stm changes a key with a ttl, with the options %o and the outcome %o (T4)',
-  simulated(async ({ other }, options, outcome) => {
-    const warnings = collectWarnings();
+  'after stm has read a key with a ttl and put it with the options %o, the key expires: %s (T4)',
+  simulated(async ({ other }, puts, expires) => {
     await other.put('k', '', { ttl });
     await other.stm(async (tx) => {
-      for (const key of ['k', 'new']) tx.put(key, `${await tx.get(key)}+`, options);
+      for (const key of ['k', 'new']) for (const options of puts) tx.put(key, `${await tx.get(key)}+`, options);
     });
-    expect({ expires: (await other.get('k')).kvs[0]!.lease !== 0n, warnings: warnings.length }).toEqual(outcome);
+    expect((await other.get('k')).kvs[0]!.lease !== 0n).toBe(expires);
+  }),
+);
+
+test.each(['serializable-snapshot', 'serializable', 'repeatable-reads', 'read-committed'] as const)(
+  'stm with the isolation %s does not write back a key that has expired since it was read (T4)',
+  simulated(async (world, isolation) => {
+    const texts = world.other.text();
+    await texts.put('k', 'old', { ttl: 5 });
+    const work = async (tx: Transaction<string>) => {
+      const old = await tx.get('k');
+      await world.sleep(7000);
+      if (old !== undefined) tx.put('k', 'new');
+    };
+    await texts.stm(work, { isolation });
+    expect(await texts.get('k')).toBeUndefined();
   }),
 );
 

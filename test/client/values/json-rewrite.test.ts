@@ -12,8 +12,10 @@ async function updated(
 ): Promise<string> {
   const format = json(schema);
   const bytes = Buffer.from(stored);
-  const written = format.encode('k', change(await format.decode('k', bytes)));
-  return `${await format.keepHidden!('k', bytes, written)}`;
+  const old = await format.decode('k', bytes);
+  const showsAll = format.showsAll!(bytes, old);
+  const written = format.encode('k', change(old));
+  return `${showsAll ? written : await format.keepHidden!('k', bytes, written)}`;
 }
 
 const list = v.array(v.object({ id: v.number() }));
@@ -266,4 +268,14 @@ test('without a schema, what is written back means exactly what the program wrot
       expect(JSON.parse(await updated(stored, () => value))).toEqual(plain(value));
     }),
   );
+});
+
+test('a number keeps its spelling, however it is written and wherever it stands (T3)', async () => {
+  const number = fc.stringMatching(/^-?(0|[1-9]\d{0,14})(\.\d{1,20})?([eE][+-]?\d{1,2})?$/);
+  const place = fc.constantFrom('N', ' N\n', '[N]', '[1.5,N,2]', '{"a":N}', '{"a":\tN ,"b":"1.0"}');
+  const property = fc.asyncProperty(fc.oneof(number, fc.constant('-0')), place, async (spelling, around) => {
+    const stored = around.replace('N', spelling);
+    expect(await updated(stored, (old) => old)).toBe(stored.replace(/\s/g, ''));
+  });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -75,7 +75,7 @@ test.each<[string, () => Promise<unknown>, string]>([
   [
     'a guard that it would ignore',
     () => client.lease.revoke(1n, any({ guard: Compare.exists('b') })),
-    'a call: unknown option "guard". Did you mean txn({ compare, success })?',
+    'a call: unknown option "guard". Did you mean a call that takes a guard: put, delete, update or stm?',
   ],
 ])('a call with %s rejects with a KeelError that names it', async (_, call, message) => {
   const err = await call().catch((err: unknown) => err);

@@ -10,7 +10,7 @@ interface Names {
 export interface OptionRules {
   /**
    * Other spellings, each with the way to write it here: `{ hosts: 'endpoints', 'auth.username': 'auth.name' }`. Case,
-   * `-` and `_` do not count, and a name without a dot is recognized at every depth.
+   * `-` and `_` do not count, and a name without a dot is recognized at every depth. A remark may follow after a comma.
    */
   readonly aliases?: Readonly<Record<string, string>>;
   /** Class of the refusal. Default TypeError. */
@@ -33,7 +33,7 @@ export function optionCheck<T>(
   const unknown = (options: unknown, path: string): void => {
     const meant = similarPaths(path, pathsOf(names as Names), aliases);
     const text = `${subject}: unknown option "${path}"`;
-    if (meant.length > 0 && !meant.some((one) => valueAt(options, one) !== undefined)) {
+    if (meant.length > 0 && !meant.some((one) => valueAt(options, one.replace(/, .*/, '')) !== undefined)) {
       throw new Refusal(`${text}. Did you mean ${meant.join(' or ')}?`);
     }
     if (!warned.has(path)) process.emitWarning(`${text} has no effect`, { code: 'WARN_UNKNOWN_OPTION' });
