@@ -11,8 +11,11 @@ type Fields = { [name: string]: Tagged };
 /** Strings and numbers of a JSON text. */
 export const LITERALS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Numbers that JavaScript may print in another way: all but the integers of up to 15 digits. It also matches inside strings. */
-const ODD_NUMBERS = /(?:^|[\s:,[])(-?\d+[.eE][\d.eE+-]+|-?\d{16,}|-0)(?=[\s,\]}]|$)/g;
+/**
+ * Numbers that JavaScript may print in another way: long ones, and those like 1e2, 1.10, 0.0000001 and -0. It also matches
+ * inside strings.
+ */
+const ODD_NUMBERS = /(?:^|[\s:,[])(-?(?:[\d.]{16,}|[\d.]+[eE][+-]?\d+|\d+\.\d*0|0\.0{6}\d+)|-0)(?=[\s,\]}]|$)/g;
 
 /** Whether a JSON text may have a number whose spelling is lost when it is parsed and printed, such as 1.10. */
 export function hasOwnSpelling(json: string): boolean {
