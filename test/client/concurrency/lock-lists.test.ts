@@ -88,7 +88,7 @@ test.each<[string, unknown[]]>([
       store.put('a', '', options),
       store.put('b', '', { ...options, ttl: 5 }),
       store.delete('c', options),
-      store.update('d', () => '', options),
+      (store as typeof other).update('d', () => '', options),
       store.stm((tx: { put(key: string, value: string): void }) => tx.put('e', ''), options),
     ]);
     expect(new Set(await Promise.all(writes.map(codeOf)))).toEqual(new Set([outcome]));
