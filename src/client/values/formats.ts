@@ -154,14 +154,16 @@ function isRounded(integer: string): boolean {
 
 /** Refuses what JSON.stringify has silently turned into `null` or `{}`. A replacer could do that too, at several times the cost. */
 function refuseLossyJson(name: string | number, given: unknown): void {
-  const value: unknown = typeof (given as Date | null)?.toJSON === 'function' ? (given as Date).toJSON(`${name}`) : given;
+  const value: unknown =
+    typeof (given as Date | null)?.toJSON === 'function' ? (given as Date).toJSON(`${name}`) : given;
   if (typeof value === 'number' && !Number.isFinite(value)) refuse(String(value));
   if (typeof value !== 'object' || value === null) return;
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) if (mayBeLossy(value[i])) refuseLossyJson(i, value[i]);
     return;
   }
-  const isLossy = value.constructor !== Object && (value instanceof Map || value instanceof Set || value instanceof Promise);
+  const isLossy =
+    value.constructor !== Object && (value instanceof Map || value instanceof Set || value instanceof Promise);
   if (isLossy) refuse(`a ${value.constructor.name}`);
   for (const field in value) {
     const part = (value as Fields)[field];

@@ -273,9 +273,13 @@ test('without a schema, what is written back means exactly what the program wrot
 test('a number keeps its spelling, however it is written and wherever it stands (T3)', async () => {
   const number = fc.stringMatching(/^-?(0|[1-9]\d{0,14})(\.\d{1,20})?([eE][+-]?\d{1,2})?$/);
   const place = fc.constantFrom('N', ' N\n', '[N]', '[1.5,N,2]', '{"a":N}', '{"a":\tN ,"b":"1.0"}');
-  const property = fc.asyncProperty(fc.oneof(number, fc.constantFrom('-0', '0.0000001', '1000000000000000000000', '0.10000000000000001')), place, async (spelling, around) => {
-    const stored = around.replace('N', spelling);
-    expect(await updated(stored, (old) => old)).toBe(stored.replace(/\s/g, ''));
-  });
+  const property = fc.asyncProperty(
+    fc.oneof(number, fc.constantFrom('-0', '0.0000001', '1000000000000000000000', '0.10000000000000001')),
+    place,
+    async (spelling, around) => {
+      const stored = around.replace('N', spelling);
+      expect(await updated(stored, (old) => old)).toBe(stored.replace(/\s/g, ''));
+    },
+  );
   await fc.assert(property, { numRuns: 300 });
 });
