@@ -13,8 +13,8 @@ import { EventReader, unreliableVersion } from '../past/event-reader.js';
 import { following, hasCode } from '../recipe-parts/waits.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { Format } from './formats.js';
-import { decodeListed, LEFT_OUT } from './listings.js';
 import type { Change, InvalidOptions } from './stored.js';
+import { decodeListed, LEFT_OUT } from './stored.js';
 
 /** Options of Values.history. `timeoutMs` holds for the whole call. */
 export interface HistoryOptions extends Pick<CallOptions, 'signal' | 'timeoutMs'>, InvalidOptions {

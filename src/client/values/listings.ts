@@ -7,13 +7,13 @@ import type { Bytes } from '../messages/bytes.js';
 import { fromKey, resolveRange, toKey } from '../messages/bytes.js';
 import { CALL_ALIASES, CALL_NAMES, callPart, optionsOf } from '../messages/option-names.js';
 import { countOr } from '../messages/option-values.js';
-import type { Header, KeyValue } from '../messages/results.js';
+import type { Header } from '../messages/results.js';
 import type { ScanOptions } from '../recipe-parts/scan.js';
 import { PAGE_KEYS_MAX, pages, SCAN_ALIASES, SCAN_NAMES } from '../recipe-parts/scan.js';
 import type { BasicClient } from '../services/basic-client.js';
 import type { Format } from './formats.js';
 import type { InvalidOptions } from './stored.js';
-import { decodeStored } from './stored.js';
+import { decodeListed, LEFT_OUT } from './stored.js';
 
 /** Options of Values.entries. */
 export interface EntriesOptions extends Omit<ScanOptions, 'keysOnly'>, InvalidOptions {}
@@ -67,23 +67,6 @@ const readPageOptions = optionsOf<PageOptions>(
   { ...CALL_ALIASES, rev: 'revision', pageSize: 'limit', prefix: 'page(prefix)', sortOrder: 'reverse' },
   { limit: countOr(LIMIT) },
 );
-
-/** Stands for a value that `onInvalid` has got. */
-export const LEFT_OUT = Symbol('left out');
-
-export async function decodeListed<T>(
-  format: Format<T, never>,
-  kv: KeyValue,
-  onInvalid: InvalidOptions['onInvalid'],
-): Promise<T | typeof LEFT_OUT> {
-  try {
-    return await decodeStored(format, kv);
-  } catch (err) {
-    if (onInvalid === undefined || !(err instanceof KeelError)) throw err;
-    await onInvalid(err);
-    return LEFT_OUT;
-  }
-}
 
 export function entries<T>(
   client: BasicClient,

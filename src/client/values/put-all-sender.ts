@@ -10,7 +10,7 @@ import type { CallOptions } from '../calls/caller.js';
 import type { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { toBuffer } from '../messages/bytes.js';
-import { guardFailed } from '../messages/guard.js';
+import { guarded, guardFailed } from '../messages/guard.js';
 import { Compare, Op, putRequest } from '../messages/ops.js';
 import type { Sender } from '../recipe-parts/batch-writer.js';
 import type { Write } from '../recipe-parts/txn-limits.js';
@@ -71,11 +71,11 @@ export class PutAllSender implements Sender<Entry> {
       this.#revision = latest.revision;
       return true;
     }
-    const { succeeded, header } = await this.#ask(guard, part, options);
+    const { succeeded, header, responses } = await this.#ask(guard, part, options);
     // A restore may have lowered the revision.
     if (header.revision < (latest?.revision ?? 0)) delete this.#shared.latest;
     // An attempt in doubt may have been applied while the guard still held, so `send` first settles it.
-    if (!succeeded && (this.inDoubt === 0 || this.#isUndecidable)) throw guardFailed();
+    if (!succeeded && (this.inDoubt === 0 || this.#isUndecidable)) throw guardFailed(guard, responses);
     if (this.#isUndecidable) throw this.#cause;
     if (this.inDoubt === 0) this.#revision = header.revision;
     return !this.#isStopped();
@@ -123,7 +123,7 @@ export class PutAllSender implements Sender<Entry> {
   }
 
   onOversized({ name }: Entry, refusal: KeelError): never {
-    throw Object.assign(refusal, { key: `${toBuffer(name)}` });
+    throw refusal.with({ key: `${toBuffer(name)}` });
   }
 
   #now(): number {
@@ -132,7 +132,7 @@ export class PutAllSender implements Sender<Entry> {
 
   /** Tests conditions. The read makes that linearizable: etcd serves a transaction without operations from the member's own state. */
   #ask(compare: readonly Compare[], [first]: readonly Entry[], options: CallOptions) {
-    return this.#shared.client.txn({ compare, success: [Op.get((first as Entry).name, { countOnly: true })] }, options);
+    return this.#shared.client.txn(guarded(compare, Op.get((first as Entry).name, { countOnly: true })), options);
   }
 }
 

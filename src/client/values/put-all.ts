@@ -153,7 +153,7 @@ async function encode<In>(format: Format<unknown, In>, entry: readonly [Bytes, I
     const [value] = await roundTrip(format, name, entry[1]);
     return { key, name, value };
   } catch (cause) {
-    if (cause instanceof KeelError) throw Object.assign(cause, { key: `${name}` });
+    if (cause instanceof KeelError) throw cause.with({ key: `${name}` });
     const message = `the schema has thrown an error for the value of ${quoted(name)}`;
     throw new KeelError('ERR_INVALID_VALUE', message, { cause, key: `${name}` });
   }

@@ -26,3 +26,20 @@ export async function decodeStored<T>(format: Format<T, never>, { key, value, mo
     throw err.with({ key: `${key}`, modRevision });
   }
 }
+
+/** Stands for a value that `onInvalid` has got. */
+export const LEFT_OUT = Symbol('left out');
+
+export async function decodeListed<T>(
+  format: Format<T, never>,
+  kv: KeyValue,
+  onInvalid: InvalidOptions['onInvalid'],
+): Promise<T | typeof LEFT_OUT> {
+  try {
+    return await decodeStored(format, kv);
+  } catch (err) {
+    if (onInvalid === undefined || !(err instanceof KeelError)) throw err;
+    await onInvalid(err);
+    return LEFT_OUT;
+  }
+}

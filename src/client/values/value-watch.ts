@@ -10,7 +10,7 @@ import type { Watch } from '../services/watch.js';
 import { START_ALIASES } from '../services/watch.js';
 import type { Format } from './formats.js';
 import type { Change, InvalidOptions } from './stored.js';
-import { decodeStored } from './stored.js';
+import { decodeListed, decodeStored, LEFT_OUT } from './stored.js';
 
 /** Options of Values.watch. */
 export interface ValueWatchOptions extends InvalidOptions {
@@ -98,15 +98,8 @@ export class ValueWatch<T> implements AsyncIterable<WatchedChange<T>> {
   /** @returns null for a value that `onInvalid` has got */
   async #decode(event: WatchEvent): Promise<WatchedChange<T> | null> {
     const { type, kv } = event;
-    let value: T | undefined;
-    try {
-      if (type === 'put') value = await decodeStored(this.#format, kv);
-    } catch (err) {
-      const { onInvalid } = this.#options;
-      if (!onInvalid || !hasCode(err, 'ERR_INVALID_VALUE')) throw err;
-      onInvalid(err as KeelError);
-      return null;
-    }
+    const value = type === 'put' ? await decodeListed(this.#format, kv, this.#options.onInvalid) : undefined;
+    if (value === LEFT_OUT) return null;
     return { key: `${kv.key}`, value, oldValue: await this.#oldValue(event), revision: kv.modRevision };
   }
 

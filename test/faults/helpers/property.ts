@@ -22,7 +22,15 @@ import type { Api } from './stage.js';
 import { Violation } from './stage.js';
 import * as watchPrograms from './watch-programs.js';
 
-export const PROGRAMS = { ...lockPrograms, ...jobPrograms, ...dataPrograms, ...pagePrograms, ...progressPrograms, ...bulkPrograms, ...watchPrograms };
+export const PROGRAMS = {
+  ...lockPrograms,
+  ...jobPrograms,
+  ...dataPrograms,
+  ...pagePrograms,
+  ...progressPrograms,
+  ...bulkPrograms,
+  ...watchPrograms,
+};
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 
