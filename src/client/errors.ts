@@ -150,7 +150,7 @@ export class KeelError extends Error {
   readonly modRevision: number | undefined;
   /** With ERR_PERMISSION_DENIED: the name in the client's option `auth`. Undefined for a token or a certificate. */
   readonly user: string | undefined;
-  /** The limit in bytes that a request or response has exceeded. Undefined with ERR_REQUEST_TOO_LARGE, where the server does not tell it. */
+  /** The limit that a request or response has exceeded: bytes, or operations with ERR_TOO_MANY_OPS. Undefined if the server does not tell it. */
   readonly limit: number | undefined;
   /** With ERR_GUARD_FAILED: the first condition of the guard that did not hold, as the object that you passed. */
   readonly condition: Readonly<Compare> | undefined;
@@ -196,7 +196,7 @@ export class KeelError extends Error {
     return new KeelError(codeOf(status), hasTimedOut ? 'the signal of the call timed out' : message, {
       grpcCode: status.code,
       cause: because,
-      limit: limitIn(status.message),
+      limit: status.limit ?? limitIn(status.message),
       mayHaveHappened:
         status.hasUnsettledAttempt || (status.sent && (UNCERTAIN.has(status.code) || status.message === NO_SPACE)),
     });

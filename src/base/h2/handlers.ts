@@ -5,6 +5,8 @@ import type { Socket } from './socket.js';
 export interface Status {
   readonly code: number;
   readonly message: string;
+  /** The limit that a refused request has exceeded. It is sent as `keel-limit`, since etcd's texts do not name it. */
+  readonly exceeded?: number;
 }
 
 /** Call with one request and one response. Responses after the end of the call are ignored. */

@@ -30,6 +30,8 @@ export interface Status {
    * Only then may a write be retried after a transport error.
    */
   readonly sent: boolean;
+  /** The limit that the request has exceeded, if a Keel member has told it. */
+  readonly limit?: number;
   /** Failure of the last attempt, if a deadline or close ended the retries. */
   readonly cause?: Status;
   /** @internal set if an earlier attempt of an idempotent write may be applied, whatever became of the last attempt. */

@@ -207,8 +207,10 @@ class GrpcConnection implements Connection {
   }
 
   /** @internal replaces grpc-js' texts by grpc-go's, which etcd's users know */
-  status({ code, details }: { code: number; details: string }): Status {
+  status({ code, details, metadata }: { code: number; details: string; metadata?: GrpcMetadata }): Status {
     if (code === GrpcCode.OK) return OK;
+    const [limit] = metadata?.get('keel-limit') ?? [];
+    if (limit !== undefined) return { ...makeStatus(code, details), limit: Number(limit) };
     if (code === GrpcCode.DEADLINE_EXCEEDED && details.startsWith('Deadline exceeded')) {
       return makeStatus(code, 'context deadline exceeded');
     }

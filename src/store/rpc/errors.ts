@@ -5,6 +5,8 @@ import type { ServerError, ServerErrorCode } from '../server/index.js';
 export interface Status {
   readonly code: number;
   readonly message: string;
+  /** The limit that the request has exceeded. */
+  readonly exceeded?: number;
 }
 
 /** gRPC's status codes. */
@@ -185,6 +187,7 @@ export const RPC_STATUS = {
 export function statusOf(err: ServerError): Status {
   const status = SERVER_STATUS[err.code];
   if (status === undefined) return { code: Code.UNKNOWN, message: err.message };
+  if (err.limit !== undefined) return { ...status, exceeded: err.limit };
   return status.message === '' ? { code: status.code, message: err.message } : status;
 }
 

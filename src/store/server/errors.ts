@@ -5,6 +5,8 @@
 export class ServerError extends Error {
   override readonly name = 'ServerError';
   readonly code: ServerErrorCode;
+  /** The limit that the request has exceeded. */
+  declare readonly limit?: number;
   constructor(code: ServerErrorCode, message?: string) {
     const limit = Error.stackTraceLimit;
     Error.stackTraceLimit = 0;

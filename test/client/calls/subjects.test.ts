@@ -41,12 +41,14 @@ describeStores('errors name their subject', (kind) => {
     const limitOf = async (call: Promise<unknown>) => (await errorOf(call)).limit;
     expect(await limitOf(connect({ maxRequestBytes: 1000 }).put('k', Buffer.alloc(1000)))).toBe(1000);
     expect(await limitOf(connect({ maxRequestBytes: 9 << 20 }).put('k', Buffer.alloc(3 << 20)))).toBe(2 << 20);
+    const ofMember = (limit: number) => (kind === 'keel' ? limit : undefined);
+    expect(await limitOf(connect().txn({ success: Array(129).fill(Op.get('k')) }))).toBe(ofMember(128));
     await connect().put('large', Buffer.alloc(1000));
     expect(await limitOf(connect({ maxReceiveBytes: 900 }).get('large'))).toBe(900);
     expect(await errorOf(connect().put('k', Buffer.alloc(1_600_000)))).toMatchObject({
       message: 'etcdserver: request is too large',
       key: 'k',
-      limit: undefined,
+      limit: ofMember(1536 << 10),
     });
   });
 

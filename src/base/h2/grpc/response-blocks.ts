@@ -62,6 +62,7 @@ export class ResponseBlocks {
     this.#encoder.begin();
     this.#putHead(httpStatus, subtype);
     this.#putStatus(status);
+    if (status.exceeded !== undefined) this.#encoder.add('keel-limit', String(status.exceeded), Indexing.NONE);
     return this.#encoder.finish();
   }
 

@@ -98,7 +98,9 @@ function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult, call: U
 
 function txn(member: MemberApi, request: TxnRequest, call: UnaryCall): void {
   if (!member.admits(txnCost(request), call)) return;
-  const refused = checkTxn(request, member.limits.maxTxnOps);
+  const { maxTxnOps } = member.limits;
+  const refused = checkTxn(request, maxTxnOps);
+  if (refused === 'too-many-ops') return call.refuse({ ...CHECK_STATUS[refused], exceeded: maxTxnOps });
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
   member.txn(request, call.request, call, call.respondWith(encodeTxn));
 }

@@ -6,8 +6,7 @@ import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { CallContext, Completion, Refused } from '../api.js';
-import type { ServerError } from '../errors.js';
-import { refusal } from '../errors.js';
+import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { Proposals } from '../replication/proposals.js';
 import { isUrgentKind } from '../replication/proposals.js';
@@ -118,7 +117,8 @@ export class Proposer {
     }
     const id = ids.next();
     const data = encodeInternalRequest(ids.full(id), who.username, who.revision, kind, body);
-    if (data.length > this.#limits.maxRequestBytes) return done.fail(refusal('ERR_REQUEST_TOO_LARGE'));
+    const limit = this.#limits.maxRequestBytes;
+    if (data.length > limit) return done.fail(Object.assign(new ServerError('ERR_REQUEST_TOO_LARGE'), { limit }));
     const now = clock.now();
     if (quotaQueue === undefined || cost === 0) {
       proposals.add(id, data, done, now, ctx, isUrgent, kind);
