@@ -20,6 +20,12 @@ const SEEN_IN_0_11: readonly Known[] = [
   ],
   ['skipped', /^Test(Downgrade|MoveLeader|Snapshot)With\w+Auth$/, '', 'empty in etcd'],
   ['skipped', /^TestVerifyHashKV/, 'single-member cluster', 'etcd compares no hashes of a single member'],
+  [
+    'failed',
+    /^TestKVGetStream\/.*unspecified_sort_order/,
+    'custom sort orders',
+    'keelctl sends `--sort-by` with an order, which RangeStream rejects',
+  ],
   ['skipped', /^TestKVGetStream\//, 'options not supported', "etcd's RangeStream neither sorts nor filters"],
   ['skipped', /Failpoint\/\w+WritebackBuf/, 'not available', 'Keel has no write-back buffer'],
   ['skipped', /Failpoint\/MemberDowngrade/, 'not available', "needs a member's folder that an older etcd can open"],
