@@ -26,9 +26,12 @@ const ROUTES = {
   'GET history/name': ({ flags, name }) => flags.history(name, { onInvalid }),
   'PUT flags/name': async ({ flags, name, request }) => {
     const { header } = await flags.put(name, await json(request));
-    // The caller's next read from this replica sees its write.
-    await all.reached(header.revision, { timeoutMs: 10_000 });
-    return { revision: header.revision };
+    // The write has succeeded, even if this replica does not show it in time.
+    const isShown = await all.reached(header.revision).then(
+      () => true,
+      () => false,
+    );
+    return { revision: header.revision, isShown };
   },
   'POST toggle/name': ({ flags, name }) => flags.update(name, (flag) => flag && { on: !flag.on }),
   // Deletes a flag only while it is off.
@@ -47,7 +50,7 @@ const ROUTES = {
 };
 
 async function* linesOf(request) {
-  for await (const line of createInterface({ input: request })) yield JSON.parse(line);
+  for await (const line of createInterface({ input: request })) if (line !== '') yield JSON.parse(line);
 }
 
 async function* asLines(changes) {
@@ -69,7 +72,7 @@ async function serve(request, response) {
 const server = createServer((request, response) =>
   serve(request, response).catch((error) => {
     if (response.headersSent) return response.destroy();
-    const isBadInput = error instanceof SyntaxError || /^ERR_INVALID_/.test(error.code);
+    const isBadInput = error instanceof SyntaxError || /^ERR_(INVALID_|EMPTY_KEY|ITERABLE)/.test(error.code);
     const { message, written, mayHaveHappened } = error;
     response.writeHead(isBadInput ? 400 : 503).end(JSON.stringify({ message, written, mayHaveHappened }));
   }),

@@ -11,6 +11,8 @@ interface Owner<T> {
   /** The state has changed. No further change comes until this resolves. */
   announce(news: readonly News<T>[]): Promise<void>;
   setConnected(isConnected: boolean): void;
+  /** The state may have another past than the store up to this revision; -1 once it is known to have the same. */
+  doubt(revision: number): void;
 }
 
 /** A watch that ends when its member is lost. So all its events come from one store. */
@@ -64,6 +66,7 @@ export class LiveFollower<T> {
         } catch (err) {
           if (!(err instanceof OtherPast || isRevisionGone(err))) throw err;
         }
+        this.#owner.doubt(Number.POSITIVE_INFINITY);
         this.#owner.setConnected(false);
         [feed, news] = await persist(this.#client.caller, this.#stopped, () => this.#read());
       }
@@ -105,7 +108,10 @@ export class LiveFollower<T> {
     const watch = this.#client.watch(this.#prefix, { ...options, signal: this.#stopped });
     const feed = { watch, isSuspect, isLate: false, isLost: false };
     watch.cancelAtInterruption();
-    watch.once('interrupted', () => (feed.isLost = true));
+    watch.once('interrupted', () => {
+      feed.isLost = true;
+      this.#owner.doubt(Number.POSITIVE_INFINITY);
+    });
     return feed;
   }
 
@@ -121,6 +127,7 @@ export class LiveFollower<T> {
       if (feed.isLost) disconnect();
       else if (!feed.isLate) {
         watch.once('interrupted', disconnect);
+        this.#owner.doubt(feed.isSuspect ? this.#state.revision : -1);
         this.#owner.setConnected(true);
         if (feed.isSuspect) next = await this.#takeAndCheck(feed);
         else await this.#take(watch, null);

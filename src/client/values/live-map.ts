@@ -49,6 +49,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> implements Readon
     const follower = new LiveFollower(client, prefix, map.#state, map.#pacer, stopped, {
       announce: (news) => map.#announce(news),
       setConnected: (isConnected) => map.#setConnected(isConnected),
+      doubt: (revision) => map.#waits.doubt(revision),
     });
     try {
       const follow = await follower.start();

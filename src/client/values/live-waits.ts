@@ -44,6 +44,7 @@ export class LiveWaits {
   /** Ends the asking, which all waits share. */
   #asking: AbortController | null = null;
   #failure: KeelError | null = null;
+  #doubted = -1;
 
   constructor(client: BasicClient, prefix: Bytes, state: LiveState<unknown>, isConnected: () => boolean) {
     this.#client = client;
@@ -58,7 +59,7 @@ export class LiveWaits {
     if (!Number.isSafeInteger(revision) || revision < 0) {
       throw wrongType('reached: the revision', 'a whole number, such as header.revision of a write', revision);
     }
-    if (revision <= this.#state.revision) return;
+    if (this.#shows(revision)) return;
     if (this.#failure !== null) throw this.#failure;
     const { timers } = caller.core.env;
     const stop = following(signal);
@@ -80,7 +81,17 @@ export class LiveWaits {
 
   /** Call this when the state's revision has changed. */
   moved(): void {
-    for (const wait of this.#waits) if (wait.revision <= this.#state.revision) wait.resolve();
+    for (const wait of this.#waits) if (this.#shows(wait.revision)) wait.resolve();
+  }
+
+  /** A restored store may have used the revisions up to this one again, for writes that the map lacks. With -1, none is in doubt. */
+  doubt(revision: number): void {
+    this.#doubted = revision;
+    this.moved();
+  }
+
+  #shows(revision: number): boolean {
+    return revision > this.#doubted && revision <= this.#state.revision;
   }
 
   /** Fails all waits, now and later. Only the first error counts. */
@@ -117,7 +128,8 @@ export class LiveWaits {
     const shown = state.revision;
     const { count, header } = await this.#client.get(this.#prefix, { prefix: true, countOnly: true, signal });
     const { revision } = header;
-    if (count !== state.count || ![...this.#waits].some((wait) => wait.revision <= revision)) return;
+    if (count !== state.count || ![...this.#waits].some((wait) => wait.revision > shown && wait.revision <= revision))
+      return;
     const newer = { prefix: true, revision, minModRevision: shown + 1, keysOnly: true, limit: 1, signal };
     const { kvs } = await this.#client.get(this.#prefix, newer);
     if (kvs.length > 0 || state.revision !== shown || revision <= shown || !this.#isConnected()) return;

@@ -69,6 +69,23 @@ describeStores('a live map', (kind) => {
     expect(seen.slice(4)).toEqual(values.map((value) => `3=${value}`));
   });
 
+  it('does not count the revisions from before a lost member as reached until it has checked them (M9)', async () => {
+    const other = connect().namespace('doubt/');
+    const [client, line] = connectFaulty();
+    const map = await client.namespace('doubt/').text().live();
+    const before = (await other.put('a', '1')).header.revision;
+    await map.reached(before);
+    const release = line.holdRanges();
+    line.cutStreams();
+    line.heal();
+    await map.reached((await other.put('b', '1')).header.revision);
+    // A restored store may have used that revision again, for a write that the map lacks.
+    expect(await codeOf(map.reached(before, { timeoutMs: 1 }))).toBe('ERR_DEADLINE_EXCEEDED');
+    const checked = map.reached(before);
+    release();
+    await checked;
+  });
+
   it('lets other work run while it takes many keys or a huge revision, and shows no part of that (M1, M8)', async () => {
     const KEYS = 3000;
     const other = connect().namespace('huge/');
