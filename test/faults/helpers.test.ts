@@ -1,5 +1,6 @@
 // @module-tag extended
 /** The client's helpers under faults, with fixed seeds. `npm run test:faults` draws new ones. */
+
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';
 import { FaultInjector } from '../../src/sim/selftest/faults/injector.js';
@@ -7,7 +8,7 @@ import { CLIENT_MUTANTS } from '../../src/sim/selftest/mutants/client.js';
 import { drawFaults } from '../../src/sim/selftest/run/draw-faults.js';
 import { drawOptions } from '../../src/sim/selftest/run/draw-options.js';
 import { extended } from '../support/vitest/tiers.js';
-import type { Scenario } from './helpers/property.js';
+import type { Scenario, Totals } from './helpers/property.js';
 import { describeHelperFinding, PROGRAM_NAMES, runScenario, searchHelpers } from './helpers/property.js';
 
 describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, () => {
@@ -120,9 +121,12 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
   });
 
   test('keep their promises under the faults that fast-check draws', extended, async () => {
-    const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 11 });
+    const rarest = ({ restores, tasks }: Totals) => Math.min(restores, ...Object.values(tasks));
+    // Each new program changes what is drawn, so the search goes on until every kind of task has succeeded.
+    const mayGoOn = (passed: Totals) => passed.runs < (rarest(passed) > 0 ? 11 : 25);
+    const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn });
     if (finding !== null) throw new Error(describeHelperFinding(finding));
-    expect(Math.min(passed.restores, ...Object.values(passed.tasks))).toBeGreaterThan(0);
+    expect(rarest(passed), JSON.stringify(passed)).toBeGreaterThan(0);
   });
 
   test.each([1, 2])(

@@ -296,7 +296,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'update drops the fields that its schema does not know',
     promises: ['T3'],
     aim: { programs: ['update'], faults: ['reset'] },
-    edits: [{ file: 'client/values/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
+    edits: [{ file: 'client/values/stm.js', from: 'this.#shownWhole.has(name) ? value', to: 'true ? value' }],
   },
   {
     name: 'client-computed-value-drops-fields',
