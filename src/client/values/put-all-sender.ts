@@ -65,13 +65,13 @@ export class PutAllSender implements Sender<Entry> {
 
   async prepare(part: Entry[]): Promise<boolean> {
     if (this.#isStopped()) return false;
-    const { guard, options, latest } = this.#shared;
+    const { client, guard, options, latest } = this.#shared;
     const hasFailed = this.#conflicts > 0 || this.#cause !== undefined;
     if (!hasFailed && latest !== undefined && this.#now() - latest.atMs < FRESH_MS) {
       this.#revision = latest.revision;
       return true;
     }
-    const { succeeded, header, responses } = await this.#ask(guard, part, options);
+    const { succeeded, header, responses } = await client.txn(guarded(guard, readOf(part)), options);
     // A restore may have lowered the revision.
     if (header.revision < (latest?.revision ?? 0)) delete this.#shared.latest;
     // An attempt in doubt may have been applied while the guard still held, so `send` first settles it.
@@ -102,8 +102,8 @@ export class PutAllSender implements Sender<Entry> {
         this.#conflicts++;
         return part;
       } else {
-        const asWritten = entries.map(({ name, value }) => Compare.value(name, '=', value));
-        this.#isUndecidable = !(await this.#ask(asWritten, entries, options)).succeeded;
+        const compare = entries.map(({ name, value }) => Compare.value(name, '=', value));
+        this.#isUndecidable = !(await client.txn({ compare, success: [readOf(entries)] }, options)).succeeded;
         if (this.#isUndecidable) return part;
         this.inDoubt -= count;
       }
@@ -129,11 +129,11 @@ export class PutAllSender implements Sender<Entry> {
   #now(): number {
     return this.#shared.client.caller.core.env.clock.now();
   }
+}
 
-  /** Tests conditions. The read makes that linearizable: etcd serves a transaction without operations from the member's own state. */
-  #ask(compare: readonly Compare[], [first]: readonly Entry[], options: CallOptions) {
-    return this.#shared.client.txn(guarded(compare, Op.get((first as Entry).name, { countOnly: true })), options);
-  }
+/** Makes a test of conditions linearizable: etcd serves a transaction without operations from the member's own state. */
+function readOf([first]: readonly Entry[]): Op {
+  return Op.get((first as Entry).name, { countOnly: true });
 }
 
 /** Hot path: `Compare.modRevision` would check, copy and freeze each condition. */
