@@ -23,6 +23,13 @@ async function fill(): Promise<void> {
   await member.stop();
 }
 
+/** Moves the rows of the log to a table. The write waits for the start's own entries, which a stop could leave in the WAL unapplied. */
+async function restart(): Promise<void> {
+  const member = await start('a');
+  await ctl(member, 'lease', 'grant', '3600');
+  await member.stop();
+}
+
 function damage(file: string, marker: string, change: (bytes: Buffer, at: number) => void): void {
   const bytes = readFileSync(file);
   expect(bytes.includes(marker)).toBe(true);
@@ -82,8 +89,7 @@ describe('snapshot save --skip-damaged', () => {
 
   test.each(['.log', '.ldb'])("corrects one flipped bit in LevelDB's %s file", async (suffix) => {
     await fill();
-    // A start moves the rows of the log to a table.
-    if (suffix === '.ldb') await (await start('a')).stop();
+    if (suffix === '.ldb') await restart();
     damage(fileOf(suffix), 'Qx7Zk', flip);
     const { out, err } = await save('--skip-damaged');
     expect(err).toContain('a flipped bit was corrected');
@@ -93,7 +99,7 @@ describe('snapshot save --skip-damaged', () => {
 
   test('saves the other rows of a damaged block, without a readable MANIFEST or file KEEL', async () => {
     await fill();
-    await (await start('a')).stop();
+    await restart();
     damage(fileOf('.ldb'), 'Qx7Zk', (bytes, at) => bytes.write('abc', at));
     writeFileSync(join(store(), 'CURRENT'), 'nonsense');
     writeFileSync(path('a/member/keel/KEEL'), 'nonsense');
