@@ -19,7 +19,7 @@ export interface UpdateOptions extends CallOptions, GuardOptions {
 }
 
 /** What the function of `update` returns to delete the key. */
-export const DELETE: unique symbol = Symbol.for('keel.DELETE');
+export const DELETE = Symbol.for('keel.DELETE') as symbol & { readonly description: 'keel.DELETE' };
 
 /** Result of an `update` whose function returns `R`. It can be undefined only if `R` can be undefined or `DELETE`. */
 export type Updated<Out, R> = R extends typeof DELETE ? undefined : undefined extends R ? Out | undefined : Out;
