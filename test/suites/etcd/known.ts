@@ -20,12 +20,6 @@ const SEEN_IN_0_11: readonly Known[] = [
   ],
   ['skipped', /^Test(Downgrade|MoveLeader|Snapshot)With\w+Auth$/, '', 'empty in etcd'],
   ['skipped', /^TestVerifyHashKV/, 'single-member cluster', 'etcd compares no hashes of a single member'],
-  [
-    'failed',
-    /^TestKVGetStream\/.*unspecified_sort_order/,
-    'custom sort orders',
-    'keelctl sends `--sort-by` with an order, which RangeStream rejects',
-  ],
   ['skipped', /^TestKVGetStream\//, 'options not supported', "etcd's RangeStream neither sorts nor filters"],
   ['skipped', /Failpoint\/\w+WritebackBuf/, 'not available', 'Keel has no write-back buffer'],
   ['skipped', /Failpoint\/MemberDowngrade/, 'not available', "needs a member's folder that an older etcd can open"],
@@ -88,5 +82,14 @@ const SEEN_IN_0_11: readonly Known[] = [
   ['skipped', /^TestLeaseRevoke_\w+\/5_members$/, 'leaked goroutined BEFORE test', 'follows a subtest that has failed'],
 ];
 
+const SEEN_IN_0_13: readonly Known[] = [
+  [
+    'failed',
+    /^TestKVGetStream\/.*unspecified_sort_order/,
+    'custom sort orders',
+    'keelctl sends `--sort-by` with an order, which RangeStream rejects',
+  ],
+];
+
 /** The known results, by the release in which they were seen. */
-export const KNOWN: Readonly<Record<string, readonly Known[]>> = { '0.11.0': SEEN_IN_0_11 };
+export const KNOWN: Readonly<Record<string, readonly Known[]>> = { '0.11.0': SEEN_IN_0_11, '0.13.0': SEEN_IN_0_13 };

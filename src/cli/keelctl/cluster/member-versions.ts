@@ -1,6 +1,6 @@
 import * as wire from '../../../base/wire/index.js';
 import { memberPage } from '../../../tools/members/member-metrics.js';
-import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
+import { Exit, Fail } from '../../../tools/terminal/fail.js';
 import type { Context } from '../../common/context.js';
 import { orFail } from '../../common/context.js';
 import { jsonList, jsonObject } from '../../common/printers/json.js';
@@ -15,8 +15,7 @@ interface MemberVersions {
   readonly etcd: string;
 }
 
-export async function runMemberVersions(context: Context, args: string[]): Promise<void> {
-  if (args.length > 0) throw badArgs('member versions takes no arguments');
+export async function runMemberVersions(context: Context): Promise<void> {
   const { members } = await orFail(call(context, wire.Cluster.MemberList, { linearizable: false }, 'read'));
   const found = await Promise.all(members.map((member) => versionsOf(context, member)));
   found.sort((a, b) => a.member.name.localeCompare(b.member.name, 'en', { numeric: true }));
