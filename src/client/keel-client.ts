@@ -1,6 +1,6 @@
 import type { OptionNames } from '../base/util/objects/option-check.js';
 import { optionCheck } from '../base/util/objects/option-check.js';
-import { AuthenticateRequest } from '../base/wire/index.js';
+import { AuthenticateRequest, BATCH_LIMITS } from '../base/wire/index.js';
 import { shareClass } from './across-packages.js';
 import type { CallOptions } from './calls/caller.js';
 import { Caller } from './calls/caller.js';
@@ -10,6 +10,7 @@ import { ClientCore } from './core/client-core.js';
 import type { Balance } from './core/endpoints.js';
 import type { ClientEnv } from './core/env.js';
 import type { Credentials } from './core/login.js';
+import { sharingDialer } from './core/sharing/sharing-connection.js';
 import type { Dialer } from './core/transport.js';
 import { checked } from './messages/encode.js';
 import { readValues, rulesFor } from './messages/option-values.js';
@@ -44,6 +45,8 @@ export interface KeelClientOptions {
   readonly maxReceiveBytes?: number | undefined;
   /** `round-robin` (default) sends requests to the members in turn, and prefers open connections under light load. `pinned` uses one member until it fails. */
   readonly balance?: Balance | undefined;
+  /** Whether small calls that are made at the same time share one request to a Keel member. Default true. */
+  readonly shareRequests?: boolean | undefined;
   /** User of the cluster, if authentication is enabled. A password that is a function is asked for at each login. */
   readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) } | undefined;
   /** Token that was issued elsewhere, such as a JWT, in place of `auth`. It is not renewed. */
@@ -69,6 +72,7 @@ const NAMES = {
   maxRequestBytes: true,
   maxReceiveBytes: true,
   balance: true,
+  shareRequests: true,
   auth: { name: true, password: true },
   token: true,
   tls: { ca: true, cert: true, key: true, servername: true, insecureSkipVerify: true },
@@ -205,9 +209,9 @@ function callerFor(given: KeelClientOptions): Caller {
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
   const keepaliveTimeMs = options.keepaliveTimeMs ?? 6000;
-  const dialer =
-    options.dialer ??
-    new GrpcDialer({
+  const env = options.env ?? nodeEnv();
+  const connect = (): Dialer => {
+    const dialer = new GrpcDialer({
       dialTimeoutMs: endpoints.length > 1 ? Math.min(dialTimeoutMs, NEXT_MEMBER_MS) : dialTimeoutMs,
       keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
@@ -215,7 +219,9 @@ function callerFor(given: KeelClientOptions): Caller {
       receiveBytesMax: options.maxReceiveBytes,
       tls: options.tls ? readValues(options.tls, TLS_RULES) : (options.tls ?? null),
     });
-  const core = new ClientCore(options.env ?? nodeEnv(), dialer, {
+    return sharesRequests(options) ? sharingDialer(dialer, env) : dialer;
+  };
+  const core = new ClientCore(env, options.dialer ?? connect(), {
     endpoints,
     balance: options.balance ?? 'round-robin',
     credentials: options.auth === undefined ? null : credentialsOf(options.auth),
@@ -226,6 +232,13 @@ function callerFor(given: KeelClientOptions): Caller {
     onReconnect: publishReconnect,
   });
   return new Caller(core, requestTimeoutMs);
+}
+
+/** The program's limits on sizes hold for each call, so a shared request must never meet them. */
+function sharesRequests({ shareRequests = true, maxRequestBytes, maxReceiveBytes }: KeelClientOptions): boolean {
+  const isBelow = (limit: number | undefined, bytes: number) => limit !== undefined && limit < bytes;
+  const { requestBytes, responseBytes } = BATCH_LIMITS;
+  return shareRequests && !isBelow(maxRequestBytes, requestBytes) && !isBelow(maxReceiveBytes, 2 * responseBytes);
 }
 
 function endpointsOf(given: KeelClientOptions['endpoints']): string[] {

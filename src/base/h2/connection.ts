@@ -11,8 +11,8 @@ import type { DeadlineWheel } from './deadline-wheel.js';
 import type { ErrorCode } from './error-code.js';
 import { ErrorCode as Code } from './error-code.js';
 import { INT31_MAX, WINDOW_DEFAULT } from './frame.js';
+import type { Runnable } from './grpc/grpc-stream.js';
 import { ResponseBlocks } from './grpc/response-blocks.js';
-import type { UnaryStream } from './grpc/unary-stream.js';
 import type { Handlers } from './handlers.js';
 import { HpackEncoder } from './hpack/encoder.js';
 import type { Inflow } from './inflow.js';
@@ -100,7 +100,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   /** Bytes received after this turn's time was used up, or while the server had no room for them. */
   #inbox = NOTHING;
   readonly #awake: Stream[] = [];
-  readonly #held = new RingBuffer<UnaryStream>(4);
+  readonly #held = new RingBuffer<Runnable>(4);
   /** Streams that get their `onDrain` after this turn's write. */
   readonly #drained: Stream[] = [];
 
@@ -260,9 +260,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.schedule();
   }
 
-  dispatch(stream: UnaryStream): void {
-    if (this.bytes.unaryResponses <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
-    else this.#held.push(stream);
+  dispatch(call: Runnable): void {
+    if (this.bytes.unaryResponses <= this.limits.holdCallsBytes && this.#held.length === 0) call.run();
+    else this.#held.push(call);
   }
 
   streamDrained(stream: Stream): void {
@@ -447,8 +447,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #runHeld(): void {
     while (this.#held.length > 0 && this.bytes.unaryResponses <= this.limits.holdCallsBytes) {
-      const stream = this.#held.shift();
-      if (stream !== undefined && !stream.closed) stream.run();
+      this.#held.shift()?.run();
     }
   }
 

@@ -63,6 +63,8 @@ export interface StreamCall {
    */
   isChunkedResponse: boolean;
   readonly isTruncated: boolean;
+  /** Makes the stream count as so many unary calls, before its first response. `run` is called when their handlers would be. */
+  carry(calls: number, requestBytes: number, run: () => void): void;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;
   /** Always takes the message. Returns false when full: then wait for `onDrain`. */

@@ -1,5 +1,6 @@
 export * from './auth.js';
 export * from './backup.js';
+export * from './batch.js';
 export * from './cluster.js';
 export type { AnyCodec, Codec, EnumTable, Input, Kind, MessageType, NamedField, Oneof } from './codec.js';
 export { decodeRequest } from './codec.js';
@@ -23,6 +24,7 @@ export { DEPTH_MAX, EMPTY, type Known, Reader } from './reader.js';
 export * from './response-header.js';
 export * from './restart.js';
 export * from './services.js';
+export * from './shareable.js';
 export { Slab } from './slab.js';
 export * from './top.js';
 export * from './txn.js';

@@ -1,5 +1,6 @@
 import * as auth from './auth.js';
 import { BackupNowRequest, BackupNowResponse } from './backup.js';
+import { BatchRequest, BatchResponse } from './batch.js';
 import * as cluster from './cluster.js';
 import type { Codec } from './codec.js';
 import { CompactionRequest, CompactionResponse } from './compaction.js';
@@ -166,6 +167,7 @@ export const Health = service('grpc.health.v1.Health', {
 });
 
 export const Keel = service('keelpb.Keel', {
+  Batch: down(BatchRequest, BatchResponse),
   Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
   BackupNow: unary(BackupNowRequest, BackupNowResponse),
   Limit: unary(LimitRequest, LimitResponse, '/v3/keel/limit'),

@@ -4,7 +4,6 @@ import { AuthRetries } from './auth-retries.js';
 import type { Status } from './status.js';
 import { isLoginDelayed, judge } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata } from './token.js';
 import type { Call, Connection } from './transport.js';
 
 export const BACKGROUND_PROGRESS_MS = 5000;
@@ -130,7 +129,7 @@ export class BackgroundProgress {
     if (!tokens.ready)
       return tokens.fetch((status) => (status === null ? this.#readStatus(retries, done) : failed(status)));
     const { generation } = tokens;
-    const options = { timeoutMs: PROBE_TIMEOUT_MS, metadata: callMetadata(tokens, false) };
+    const options = { timeoutMs: PROBE_TIMEOUT_MS, metadata: tokens.metadata(false) };
     this.#probe = this.#connection.unary(Maintenance.Status.path, Buffer.alloc(0), options, (status, reply) => {
       this.#probe = null;
       if (reply !== null) {

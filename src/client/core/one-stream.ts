@@ -5,7 +5,7 @@ import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
 import { CLOSED, isLoginDelayed } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata, LOGIN_WAIT_MS } from './token.js';
+import { LOGIN_WAIT_MS } from './token.js';
 import type { Call, Stream, StreamHandlers } from './transport.js';
 
 /** Refused connections until the stream fails. */
@@ -117,7 +117,7 @@ export class OneStream implements Call, ConnectionUser {
     this.#inUse = endpoint;
     const stream = endpoints.use(endpoint, this).stream(
       this.#path,
-      { timeoutMs: 0, metadata: callMetadata(tokens, this.#staysOpen) },
+      { timeoutMs: 0, metadata: tokens.metadata(this.#staysOpen) },
       {
         message: (reply) => {
           this.#hasReplied = true;

@@ -7,7 +7,7 @@ import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
 import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata, DOUBT_MS } from './token.js';
+import { DOUBT_MS } from './token.js';
 import type { Call, Connection, Stream } from './transport.js';
 
 export interface StreamOwner {
@@ -231,7 +231,7 @@ export class StreamKeeper implements ConnectionUser {
     const connection = endpoints.use(endpoint, this);
     const stream: Stream = connection.stream(
       this.#path,
-      { timeoutMs: 0, metadata: callMetadata(tokens, this.#requireLeader) },
+      { timeoutMs: 0, metadata: tokens.metadata(this.#requireLeader) },
       {
         message: (reply) => {
           if (stream === this.#slow) {

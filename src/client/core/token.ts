@@ -31,6 +31,8 @@ export class TokenSource {
   #generation = 0;
   /** The server answered "authentication is not enabled": send no token. */
   #off = false;
+  /** The metadata of the calls with the token. Calls that share a request send each of these objects once. */
+  #metadata: { readonly plain: Metadata; readonly withLeader: Metadata } | null = null;
 
   /** @param token for a client that cannot authenticate */
   constructor(clock: Clock, authenticate: Authenticate | null, token: string | null = null) {
@@ -55,6 +57,15 @@ export class TokenSource {
 
   get token(): string | null {
     return this.#token;
+  }
+
+  /** @returns the metadata of a call, with the current token; null for none */
+  metadata(requireLeader: boolean): Metadata | null {
+    const token = this.#token;
+    if (token === null) return requireLeader ? REQUIRE_LEADER : null;
+    if (this.#metadata?.plain.token !== token)
+      this.#metadata = { plain: { token }, withLeader: { ...REQUIRE_LEADER, token } };
+    return requireLeader ? this.#metadata.withLeader : this.#metadata.plain;
   }
 
   /** Drops the token of `generation`, which the server refused; keeps a newer one. */
@@ -110,13 +121,6 @@ export interface Link {
   closed: boolean;
   /** True while a closing client still makes the calls that release something. */
   isCleaningUp: boolean;
-}
-
-/** @returns the metadata of a call, with the current token; null for none */
-export function callMetadata(tokens: TokenSource, requireLeader: boolean): Metadata | null {
-  const token = tokens.token;
-  if (token === null) return requireLeader ? REQUIRE_LEADER : null;
-  return requireLeader ? { hasleader: 'true', token } : { token };
 }
 
 /** Makes a member without a leader refuse the call, or end the stream. */

@@ -43,6 +43,8 @@ export interface Call {
   cancel(): void;
   /** Whether the response has begun, and more has arrived since this was last asked. */
   isReceiving?(): boolean;
+  /** True while the request is certainly still in this process, so that `cancel` keeps it from being sent. */
+  readonly isUnsent?: boolean;
 }
 
 /** Callbacks with which a Connection delivers the responses of a stream, and then its status. */

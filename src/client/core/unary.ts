@@ -18,7 +18,7 @@ import {
   OK,
 } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata, LOGIN_WAIT_MS } from './token.js';
+import { LOGIN_WAIT_MS } from './token.js';
 import type { Call, UnaryDone } from './transport.js';
 
 /** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
@@ -100,7 +100,8 @@ export class UnaryCall implements Call, ConnectionUser {
 
   /** False for a write between attempts of which none was executed. */
   get #mayBeExecuted(): boolean {
-    return this.#attempt !== null || this.#hasUnsettledAttempt || this.#options.repeat === 'read';
+    const isSent = this.#attempt !== null && !this.#attempt.isUnsent;
+    return isSent || this.#hasUnsettledAttempt || this.#options.repeat === 'read';
   }
 
   /**
@@ -164,7 +165,7 @@ export class UnaryCall implements Call, ConnectionUser {
       this.#request,
       {
         timeoutMs: Number.isFinite(remaining) ? remaining : 0,
-        metadata: this.#options.anonymous ? null : callMetadata(tokens, this.#requiresLeader(endpoint)),
+        metadata: this.#options.anonymous ? null : tokens.metadata(this.#requiresLeader(endpoint)),
       },
       (status, reply) => {
         if (attempt === this.#attempt) return this.#answered(endpoint, status, reply);

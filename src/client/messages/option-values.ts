@@ -107,6 +107,7 @@ const RULES: Rules = {
   waitMs: { ...DURATION, guess: refuse },
   maxRequestBytes: SIZE,
   maxReceiveBytes: SIZE,
+  shareRequests: SWITCH,
   pageSize: COUNT,
   reverse: CLEAR_SWITCH,
   onInvalid: {

@@ -371,6 +371,7 @@ class GrpcStream implements Stream, Waiting {
   #isReading = false;
   #isPaused = false;
   #finished = false;
+  #isHalfClosed = false;
   #over = false;
 
   constructor(connection: GrpcConnection, path: string, options: CallOptions, handlers: StreamHandlers) {
@@ -442,12 +443,15 @@ class GrpcStream implements Stream, Waiting {
   }
 
   #write(): void {
-    if (this.#call === null || this.#over || this.#isWriting) return;
-    const request = this.#requests.shift();
+    if (this.#call === null || this.#over || this.#isHalfClosed) return;
+    const request = this.#isWriting ? undefined : this.#requests.shift();
     if (request !== undefined) {
       this.#isWriting = true;
       this.#call.sendMessageWithContext({ callback: this.#written }, request);
-    } else if (this.#finished) this.#call.halfClose();
+    }
+    // The end leaves together with the last request.
+    this.#isHalfClosed = this.#finished && this.#requests.length === 0;
+    if (this.#isHalfClosed) this.#call.halfClose();
   }
 
   readonly #written = (): void => {

@@ -271,6 +271,14 @@ export abstract class StreamCall implements CallContext {
   /** Returns the size of a part in the transport's own encoding. Only a transport that must announce that size has this method. */
   measurePart?(part: Buffer): number;
 
+  /**
+   * Declares that the stream carries unary calls, so that the transport counts its memory and holds it back as it would theirs.
+   * @param run hands the calls to the router
+   */
+  carry(_calls: number, _requestBytes: number, run: () => void): void {
+    run();
+  }
+
   /** Declares that the messages are chunks of one response, so that the transport queues one at a time. */
   beginChunks(): void {}
 

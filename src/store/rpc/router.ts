@@ -24,6 +24,7 @@ import { Traffic } from './interceptors/top/traffic.js';
 import { startSpan } from './interceptors/tracing/call-span.js';
 import { authRoutes } from './services/auth.js';
 import { backupRoutes } from './services/backup.js';
+import { batchRoutes } from './services/batch.js';
 import { clusterRoutes } from './services/cluster.js';
 import { electionRoutes } from './services/election.js';
 import { healthRoutes } from './services/health.js';
@@ -125,6 +126,7 @@ export class Router implements StreamContext {
     member.onPathLost = leaveService(RPC_STATUS.pathLost);
     const built = [
       kvRoutes,
+      batchRoutes(this),
       watchRoutes,
       leaseRoutes,
       clusterRoutes,
@@ -220,6 +222,10 @@ export class Router implements StreamContext {
   stream(route: StreamRoute, call: StreamCall): void {
     try {
       call.member = this.#member;
+      if (route.carriesCalls) {
+        call.handlers = route.open(this.#member, call, this);
+        return call.read();
+      }
       this.#startSpan(route.rpc, call);
       call.identity = this.#member.guard.identityOf(call);
       const trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);

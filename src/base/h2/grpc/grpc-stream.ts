@@ -16,6 +16,13 @@ export interface GrpcStreamOwner extends StreamOwner {
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly blocks: ResponseBlocks;
+  /** Runs a call whose request is complete. It waits first if too many responses are queued. */
+  dispatch(call: Runnable): void;
+}
+
+export interface Runnable {
+  /** Does nothing if the call has ended meanwhile. */
+  run(): void;
 }
 
 /** gRPC call: messages with heads in both directions, and a status after the response. */

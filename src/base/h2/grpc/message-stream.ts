@@ -2,6 +2,7 @@ import { uint32 } from '../../util/bytes/uint32.js';
 import { RingBuffer } from '../../util/collections/ring-buffer.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, Status, StreamCall, StreamListener } from '../handlers.js';
+import { STREAM_BYTES } from '../limits.js';
 import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES, Queued } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
@@ -31,6 +32,8 @@ export class MessageStream extends GrpcStream implements StreamCall {
   #packingBytes = 0;
   /** Status for `end`, which waits for the last of them. */
   #endStatus: Status | null = null;
+  /** The memory of the unary calls that the stream carries. */
+  #carriedBytes = 0;
 
   constructor(connection: GrpcStreamOwner, id: number, head: RequestHead, handler: StreamHandler) {
     super(connection, id, head);
@@ -43,7 +46,17 @@ export class MessageStream extends GrpcStream implements StreamCall {
     if (this.closed) this.#notifyOver();
   }
 
+  override get isUnary(): boolean {
+    return this.#carriedBytes > 0;
+  }
+
   // --- called by the handler (StreamCall) ---
+
+  carry(calls: number, requestBytes: number, run: () => void): void {
+    this.#carriedBytes = requestBytes + calls * STREAM_BYTES;
+    this.connection.bytes.requests += this.#carriedBytes;
+    this.connection.dispatch({ run: () => this.finished || run() });
+  }
 
   read(): void {
     if (this.finished || this.#endStatus !== null) return;
@@ -151,6 +164,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
   override onClosed(): void {
     this.#wanted = false;
     this.connection.bytes.partial -= this.#reader.length;
+    this.connection.bytes.requests -= this.#carriedBytes;
     if (this.#listener !== null) this.#notifyOver();
   }
 

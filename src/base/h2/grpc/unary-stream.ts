@@ -20,8 +20,6 @@ type UnaryHandler = GrpcHandler & { kind: 'unary' };
 /** Connection as unary calls see it. */
 export interface UnaryStreamOwner extends GrpcStreamOwner {
   readonly admission: Admission;
-  /** Runs a call whose request is complete. It waits first if too many responses are queued. */
-  dispatch(stream: UnaryStream): void;
 }
 
 /** Unary call. Its handler is called when the message is complete. Later bytes from the client are dropped. */

@@ -64,7 +64,9 @@ export async function putMany(
   const start = performance.now();
   const times: number[] = [];
   const errors = new Map<string, number>();
-  const clients = Array.from({ length: Math.ceil(load.clients / 100) }, () => new KeelClient(context.clientOptions()));
+  // The check asks what the cluster does for any client, and only Keel's own shares requests.
+  const options = { ...context.clientOptions(), shareRequests: false };
+  const clients = Array.from({ length: Math.ceil(load.clients / 100) }, () => new KeelClient(options));
   const one = async (client: KeelClient): Promise<void> => {
     while (await next()) {
       const key = Buffer.concat([prefix, randomBytes(UNIQUE_BYTES)], prefix.length + load.keyBytes);

@@ -18,12 +18,14 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
   const metricsByRoute = [...counts.routes].map((route) => ({
     callMetrics: counts.callMetrics(route),
     labels: labelsOf(route.rpc),
+    carriesCalls: route.kind === 'stream' && route.carriesCalls,
   }));
+  const counted = metricsByRoute.filter(({ carriesCalls }) => !carriesCalls);
   const each = (value: (callMetrics: CallMetrics) => number): (() => Sample[]) => {
     return () => metricsByRoute.map(({ callMetrics, labels }) => ({ labels, value: value(callMetrics) }));
   };
   const sum = (value: (callMetrics: CallMetrics) => number): (() => number) => {
-    return () => metricsByRoute.reduce((total, { callMetrics }) => total + value(callMetrics), 0);
+    return () => counted.reduce((total, { callMetrics }) => total + value(callMetrics), 0);
   };
   metrics.counters(
     'grpc_server_started_total',

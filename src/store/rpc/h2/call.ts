@@ -132,6 +132,10 @@ export class H2Stream extends StreamCall implements StreamListener {
     return this.#call.sendPart(part);
   }
 
+  override carry(calls: number, requestBytes: number, run: () => void): void {
+    this.#call.carry(calls, requestBytes, run);
+  }
+
   override beginChunks(): void {
     this.#call.isChunkedResponse = true;
   }

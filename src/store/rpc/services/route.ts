@@ -28,6 +28,8 @@ export interface StreamRoute {
   readonly rpc: Rpc;
   readonly access: Exclude<Access, 'user'>;
   readonly learner: boolean;
+  /** The rpc only carries other calls. The router checks and counts those, so it opens this one at once. */
+  readonly carriesCalls?: true;
   readonly open: (member: MemberApi, call: StreamCall, context: StreamContext) => StreamHandlers;
 }
 

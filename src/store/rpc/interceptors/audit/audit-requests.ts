@@ -239,6 +239,8 @@ export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
   }),
   ...service(Health, { Check: { service: plain }, Watch: { service: plain }, List: {} }),
   ...service(Keel, {
+    // Each call of a batch has its own line, and the batch has none.
+    Batch: { calls: secret, metadata: secret },
     Top: { limit: plain, sort: plain },
     BackupNow: {},
     CheckRestart: {},
