@@ -98,8 +98,8 @@ export class ClientStage {
   }
 
   /** @param lane the name under which the calls are recorded */
-  dialer(lane: string, net: Net, timers: Timers): Dialer {
-    const dialer = new SimDialer(net, timers);
+  dialer(lane: string, net: Net, timers: Timers, wrap = (plain: Dialer) => plain): Dialer {
+    const dialer = wrap(new SimDialer(net, timers));
     return this.recorder?.dialer(lane, dialer) ?? dialer;
   }
 

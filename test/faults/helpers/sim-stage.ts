@@ -1,6 +1,7 @@
 /** The stage of keel/sim, with the further faults and the bookkeeping that the checks of the client's helpers need. */
 import { Rng } from '../../../src/base/util/rng.js';
-import type { KeelClient } from '../../../src/client/index.js';
+import { sharingDialer } from '../../../src/client/core/sharing/sharing-connection.js';
+import type { Dialer, KeelClient } from '../../../src/client/index.js';
 import { SimNode } from '../../../src/sim/env/node.js';
 import { readerOf } from '../../../src/sim/selftest/scenarios/restored.js';
 import { ClientStage } from '../../../src/sim/stage/client-stage.js';
@@ -36,6 +37,7 @@ export class SimStage extends ClientStage implements Stage {
   readonly #operator: KeelClient;
   readonly #login: Login;
   readonly #hasBalancer: boolean;
+  readonly #sharesRequests: boolean;
   /** The member to which the load balancer has sent the last connection of each process. */
   readonly #routes = new Map<string, number>();
   /** For each process whose attempts are being held back, the function that takes them. */
@@ -57,6 +59,7 @@ export class SimStage extends ClientStage implements Stage {
     this.api = api;
     this.#hasBalancer = hasBalancer;
     this.#rng = new Rng(seed);
+    this.#sharesRequests = seed % 2 === 1;
     this.#operator = this.actor('operator', login === 'none' ? null : 'root').client;
   }
 
@@ -70,9 +73,10 @@ export class SimStage extends ClientStage implements Stage {
     if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
     if (user !== null && this.#login === 'certificate') this.certificates.set(name, user);
     const holdsBack = (attempt: Attempt) => this.#holders.get(name)?.(attempt) ?? false;
+    const share = (plain: Dialer) => (this.#sharesRequests ? sharingDialer(plain, { clock, timers }) : plain);
     const client = new this.api.KeelClient({
       endpoints: isBalanced ? 'http://balancer:2379' : this.endpoints,
-      dialer: withLateAttempts(this.dialer(name, way, timers), timers.defer, holdsBack),
+      dialer: withLateAttempts(this.dialer(name, way, timers, share), timers.defer, holdsBack),
       env: { clock, timers, rng: this.#rng.split(name) },
       ...(user === null || this.certificates.has(name) ? {} : { auth: { name: user, password: PASSWORD } }),
     });

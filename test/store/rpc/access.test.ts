@@ -80,6 +80,8 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Election/Leader': [KEYS, { name: 'held' }],
   'Election/Observe': [KEYS, { name: 'held' }],
   'Election/Resign': [KEYS, { leader }],
+  // batch.test.ts shows that each call inside needs its own permission.
+  'Keel/Batch': ['anybody'],
   'Keel/BackupNow': ['root'],
   'Keel/CheckRestart': ['root'],
   'Health/Check': ['anybody'],

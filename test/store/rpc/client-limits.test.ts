@@ -134,6 +134,8 @@ test('a limit of 0 refuses every rpc, as gRPC and as JSON, except revokes, renew
     Lease.LeaseKeepAlive,
     Auth.Authenticate,
     ...Object.values(Health),
+    // The calls inside of it are refused: see batch.test.ts.
+    Keel.Batch,
     Keel.Top,
     Keel.Limit,
   ];

@@ -14,6 +14,7 @@ import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { SERVER_MUTANTS } from './server.js';
+import { SHARING_MUTANTS } from './sharing.js';
 import { START_MUTANTS } from './start.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { VALUE_MUTANTS } from './values.js';
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LIST_MUTANTS,
   ...WORLD_MUTANTS,
   ...DIVERGENCE_MUTANTS,
+  ...SHARING_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

@@ -48,7 +48,7 @@ const beyond = (exceeded: number, unit: string): Status => ({
 export function batchRoutes(router: CallRouter): Route[] {
   let methods: ReadonlyMap<number, Method> | undefined;
   const open = (_: unknown, call: StreamCall) => new Batch(router, (methods ??= methodsOf(router)), call);
-  return [{ ...stream(Keel.Batch, open, { access: 'by-request', onLearner: true }), carriesCalls: true }];
+  return [{ ...stream(Keel.Batch, open, { access: 'anybody', onLearner: true }), carriesCalls: true }];
 }
 
 interface Method {

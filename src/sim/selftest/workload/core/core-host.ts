@@ -1,6 +1,7 @@
 import type { Env } from '../../../../base/util/interfaces/env.js';
 import type { Rng } from '../../../../base/util/rng.js';
 import { ClientCore } from '../../../../client/core/client-core.js';
+import { sharingDialer } from '../../../../client/core/sharing/sharing-connection.js';
 import { Incarnation } from '../../../env/engine.js';
 import type { SimNode } from '../../../env/node.js';
 import { SimDialer } from '../../../rpc/dialer.js';
@@ -36,7 +37,8 @@ export class CoreHost {
     const clock: Env['clock'] = { now: () => engine.now / 1000, wall: () => Math.floor(engine.now / 1000) };
     this.dialer = new SimDialer(net.attach(name, life), timers);
     for (const node of nodes) serve(node);
-    this.core = new ClientCore({ clock, timers, rng: rng.split('core') }, this.dialer, {
+    const dialer = rng.split('sharing').chance(2, 3) ? sharingDialer(this.dialer, { clock, timers }) : this.dialer;
+    this.core = new ClientCore({ clock, timers, rng: rng.split('core') }, dialer, {
       endpoints: this.#urls(),
       balance: rng.pick(['round-robin', 'pinned']),
       credentials: null,

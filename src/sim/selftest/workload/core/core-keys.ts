@@ -7,48 +7,64 @@ import { decodeReply, encodeOp } from '../requests.js';
 import type { Workload } from '../workload.js';
 import type { CoreHost } from './core-host.js';
 
+/** With three endpoints, so many calls at once leave two that can share a request at one of them. */
+const AT_ONCE_MAX = 8;
+
 /**
- * Runs operations on keys through the client's core, one at a time. The history records the core's own judgement of a
+ * Runs operations on keys through the client's core, alone or several at once. The history records the core's own judgement of a
  * failure (no effect, or unknown), so the checkers verify it: a write that the core sent twice makes an unclaimed
  * revision.
  */
 export class CoreKeys {
   readonly #work: Workload;
   readonly #host: CoreHost;
-  readonly #id: number;
+  /** Each of the calls at once is another client of the history. */
+  readonly #ids: readonly number[];
   readonly #rng: Rng;
   readonly #seen = new Map<string, Kv>();
   #sequence = 0;
-  busy = false;
+  #openCalls = 0;
 
   constructor(work: Workload, host: CoreHost, rng: Rng) {
     this.#work = work;
     this.#host = host;
-    this.#id = work.history.newClient();
+    this.#ids = Array.from({ length: AT_ONCE_MAX }, () => work.history.newClient());
     this.#rng = rng;
+  }
+
+  get busy(): boolean {
+    return this.#openCalls > 0;
   }
 
   start(): void {
     const { clients, opsPerSecond } = this.#work.options;
-    const meanUs = Math.floor((clients * 1_000_000) / opsPerSecond);
-    this.#work.port.later(this.#rng.below(2 * meanUs + 1), () => this.#next());
+    const atOnce = this.#rng.pick([1, 1, 1, 4, AT_ONCE_MAX]);
+    const meanUs = Math.floor((atOnce * clients * 1_000_000) / opsPerSecond);
+    this.#work.port.later(this.#rng.below(2 * meanUs + 1), () => this.#next(atOnce));
   }
 
-  #next(): void {
+  #next(atOnce: number): void {
     if (this.#work.stopping) return;
-    if (this.#rng.chance(1, 80)) return this.#compact();
+    if (this.#rng.chance(atOnce, 80)) return this.#compact();
+    for (const id of this.#ids.slice(0, atOnce)) this.#call(id);
+  }
+
+  #ended(): void {
+    if (--this.#openCalls === 0) this.start();
+  }
+
+  #call(id: number): void {
     const op = this.#draw();
     const { history } = this.#work;
-    const record = history.begin(this.#id, this.#host.name, op);
+    const record = history.begin(id, this.#host.name, op);
     const { path, request } = encodeOp(op);
-    this.busy = true;
+    this.#openCalls++;
     const settings = {
       repeat: isRead(op) ? ('read' as const) : ('write' as const),
       timeoutMs: this.#rng.pick([1500, 5000, 12_000]),
       requireLeader: this.#rng.chance(1, 4),
     };
     this.#host.core.unary(path, request, settings, (status, reply) => {
-      this.busy = false;
       if (reply !== null) {
         const { response, memberId } = decodeReply(op, reply);
         // The core may have tried several members; record the one that responded.
@@ -56,7 +72,7 @@ export class CoreKeys {
         history.ok(record, response);
         this.#learn(response);
       } else this.#failed(record, status);
-      this.start();
+      this.#ended();
     });
   }
 
@@ -71,11 +87,8 @@ export class CoreKeys {
     if (revision < 1) return this.start();
     const request = CompactionRequest.encode({ revision, physical: this.#rng.chance(1, 3) });
     const settings = { repeat: 'write' as const, timeoutMs: 5000, requireLeader: false };
-    this.busy = true;
-    this.#host.core.unary(KV.Compact.path, request, settings, () => {
-      this.busy = false;
-      this.start();
-    });
+    this.#openCalls++;
+    this.#host.core.unary(KV.Compact.path, request, settings, () => this.#ended());
   }
 
   #learn(response: Response): void {
@@ -95,7 +108,7 @@ export class CoreKeys {
       kind: 'txn',
       compare: [{ key, target: 'mod', result: '=', operand: mod }],
       success: dice < 97 ? [this.#put(key)] : [this.#get(key, '')],
-      failure: [this.#get(key, '')],
+      failure: dice < 90 ? [] : [this.#get(key, '')],
     };
   }
 
@@ -104,7 +117,7 @@ export class CoreKeys {
   }
 
   #put(key: string): SimpleOp {
-    const text = `${this.#id}.${++this.#sequence}.`;
+    const text = `${this.#ids[0]}.${++this.#sequence}.`;
     const value = text.padEnd(this.#rng.below(this.#work.options.valueBytesMax + 1), 'x');
     return { kind: 'put', key, value, lease: '0', prev: this.#rng.chance(1, 4) };
   }
