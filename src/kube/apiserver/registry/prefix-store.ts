@@ -1,4 +1,4 @@
-import type { KeelClient, KeyValue, LeaseId, TxnResult } from '../../../client/index.js';
+import type { KeelClient, KeyValue, LeaseId } from '../../../client/index.js';
 import { Compare, KeelError, Op } from '../../../client/index.js';
 import { ApiError, alreadyExists, conflict, notFound } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
@@ -48,8 +48,11 @@ interface CurrentState {
   readonly needsRewrite?: boolean;
 }
 
-/** Result of a put: the object with its new revision, or the row that another writer left. */
-type Written = { readonly object: KubeObject } | { readonly row: KeyValue | null };
+/**
+ * Result of a put: the object with its new revision, or null if a condition has failed. The transaction does not return the other
+ * writer's row, because a write that returns values cannot share its request.
+ */
+type Written = { readonly object: KubeObject } | null;
 
 export interface PrefixStoreParts {
   readonly client: KeelClient;
@@ -114,8 +117,9 @@ export class PrefixStore implements ObjectStore {
       const conditions = [unchanged(key, 0)];
       if (version !== undefined) conditions.push(unchanged(this.#namespaceKeys.key('', namespace), Number(version)));
       const written = await this.#insert(key, name, conditions, value, object);
-      if ('object' in written) return written.object;
-      if (written.row !== null || guard === undefined) throw alreadyExists(this.#spec, name);
+      if (written !== null) return written.object;
+      if (guard === undefined || (await asApiError(this.#reader.row(key))).kv !== null)
+        throw alreadyExists(this.#spec, name);
       // The name is free, so it is the namespace that has changed.
       version = await guard.recheck();
     }
@@ -258,10 +262,6 @@ export class PrefixStore implements ObjectStore {
 
   async #read(key: string): Promise<CurrentState> {
     const { kv } = await asApiError(this.#reader.row(key));
-    return this.#currentOf(kv);
-  }
-
-  #currentOf(kv: KeyValue | null): CurrentState {
     if (kv === null) return { object: null, revision: 0, fresh: true };
     const { object } = this.#reader.decode(kv);
     const needsRewrite = this.#encryption.isStale(kv.value, kv.key.toString('utf8'));
@@ -313,7 +313,7 @@ export class PrefixStore implements ObjectStore {
     const value = encodeStored(next);
     await yieldIfBusy();
     const written = await this.#orUncertain(this.#write(key, [unchanged(key, current.revision)], value, next));
-    return 'row' in written ? { current: this.#currentOf(written.row) } : written;
+    return written ?? { current: await this.#read(key) };
   }
 
   /** Confirms with the store that an object which needs no write is current. */
@@ -336,15 +336,14 @@ export class PrefixStore implements ObjectStore {
     const removal = this.#client.txn({
       compare: [unchanged(key, revision)],
       success: [Op.delete(key)],
-      failure: [Op.get(key)],
     });
     const result = await this.#orUncertain(removal);
-    if (!result.succeeded) return { current: this.#currentOf(rowOf(result)) };
+    if (!result.succeeded) return { current: await this.#read(key) };
     this.#cache.wrote(result.header.revision);
     return { object: withResourceVersion(object, result.header.revision) };
   }
 
-  /** Puts the value, which encodes `object`, if all conditions hold. Otherwise the result has the current row. */
+  /** Puts the value, which encodes `object`, if all conditions hold. */
   async #write(key: string, conditions: Compare[], value: Buffer, object: KubeObject): Promise<Written> {
     const ttl = this.#spec.ttlSeconds;
     if (ttl === undefined) return this.#put(key, conditions, value, object, 0n);
@@ -364,11 +363,10 @@ export class PrefixStore implements ObjectStore {
       const result = await this.#client.txn({
         compare: conditions,
         success: [Op.put(key, this.#encryption.encrypt(value, key), { lease })],
-        failure: [Op.get(key)],
       });
       joinTurn();
       isDone = result.succeeded;
-      if (!isDone) return { row: rowOf(result) };
+      if (!isDone) return null;
       const { revision } = result.header;
       this.#cache.wrote(revision);
       return { object: write.at(revision).object };
@@ -406,11 +404,6 @@ export class PrefixStore implements ObjectStore {
 /** @param revision the key's mod revision, or 0 for a key that does not exist */
 function unchanged(key: string, revision: number): Compare {
   return Compare.modRevision(key, '=', revision);
-}
-
-function rowOf(result: TxnResult): KeyValue | null {
-  const answer = result.responses[0];
-  return answer?.type === 'range' ? (answer.kvs[0] ?? null) : null;
 }
 
 /**
