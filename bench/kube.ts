@@ -27,8 +27,8 @@ type KubeRound = Omit<Round<KubeSystem>, 'group'>;
 export function kubeStage(options: BenchOptions): Stage<KubeSystem> {
   const subjects = new Map<string, KubeSubject>();
   if (!options.isTable) subjects.set('keel kube', { server: 'keel kube' });
-  if (options.etcd && !options.isTable)
-    subjects.set('keel kube on etcd', { server: 'keel kube', store: { label: 'etcd', kind: 'etcd' } });
+  for (const store of options.isTable ? [] : sidesOf(options))
+    subjects.set(`keel kube on ${store.label}`, { server: 'keel kube', store });
   for (const store of options.kubeApiserver ? sidesOf(options) : [])
     subjects.set(`kube-apiserver on ${store.label}`, { server: 'kube-apiserver', store });
   let lastStart: Promise<unknown> = Promise.resolve();

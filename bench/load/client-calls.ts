@@ -13,7 +13,7 @@ type Calls = Record<Slice['call'], (key: string) => Promise<unknown>>;
 
 const VALUE = Buffer.alloc(256, 'value');
 
-function keelCalls(endpoints: string): Calls {
+function keelCalls(endpoints: string[]): Calls {
   const client = new KeelClient({ endpoints });
   return {
     put: (key) => client.put(key, VALUE),
@@ -22,7 +22,7 @@ function keelCalls(endpoints: string): Calls {
   };
 }
 
-function etcd3Calls(hosts: string): Calls {
+function etcd3Calls(hosts: string[]): Calls {
   const client = new Etcd3({ hosts });
   return {
     put: (key) => client.put(key).value(VALUE).exec(),
@@ -31,8 +31,8 @@ function etcd3Calls(hosts: string): Calls {
   };
 }
 
-const [name, endpoint = ''] = process.argv.slice(2);
-const calls = name === 'keel' ? keelCalls(endpoint) : etcd3Calls(endpoint);
+const [name, ...endpoints] = process.argv.slice(2);
+const calls = name === 'keel' ? keelCalls(endpoints) : etcd3Calls(endpoints);
 let before = process.cpuUsage();
 
 process.on('disconnect', () => process.exit());
