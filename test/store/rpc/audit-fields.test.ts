@@ -1,7 +1,7 @@
 /** The fields of each request, as the codecs list them, against the line of the audit log. */
 import { expect, test } from 'vitest';
 import type { AnyCodec, NamedField, Rpc } from '../../../src/base/wire/index.js';
-import { Auth, KV, Maintenance, RPCS, shortNameOf, Watch, WatchCreateRequest } from '../../../src/base/wire/index.js';
+import { Auth, Keel, KV, Maintenance, RPCS, shortNameOf, Watch, WatchCreateRequest } from '../../../src/base/wire/index.js';
 import { detailsOf } from '../../../src/store/rpc/interceptors/audit/audit-fields.js';
 
 const SECRETS = ['value', 'password', 'hashedPassword'];
@@ -37,7 +37,8 @@ function variantsOf(codec: AnyCodec, depth = 0): Variant[] {
   });
 }
 
-test.each(RPCS.map((rpc) => [shortNameOf(rpc), rpc] as const))(
+// A batch has no line, since each of its calls has one.
+test.each(RPCS.filter((rpc) => rpc !== Keel.Batch).map((rpc) => [shortNameOf(rpc), rpc] as const))(
   'the line of %s shows every field of its request, except values and passwords',
   (_, rpc) => {
     for (const { path, messages } of variantsOf(rpc === Watch.Watch ? WatchCreateRequest : rpc.request)) {

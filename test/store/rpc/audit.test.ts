@@ -7,6 +7,7 @@ import { nullLogger } from '../../../src/base/util/interfaces/log.js';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import {
   Election,
+  Keel,
   KV,
   Lease,
   Lock,
@@ -68,7 +69,8 @@ const post = (route: string, request: object) =>
   fetch(`http://${member.endpoint}${route}`, { method: 'POST', body: JSON.stringify(request) });
 const WATCH = { kind: WatchKind.CREATE, request: WatchCreateRequest.make({ key: 'a' }) };
 
-test.each(RPCS.map((rpc) => [shortNameOf(rpc), rpc] as const))(
+// Each call inside a batch has its own line: see batch.test.ts.
+test.each(RPCS.filter((rpc) => rpc !== Keel.Batch).map((rpc) => [shortNameOf(rpc), rpc] as const))(
   'a call of %s gets exactly one line',
   async (name, rpc) => {
     const isStream = rpc.clientStreaming || rpc.serverStreaming;
