@@ -50,6 +50,8 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   protected planMemory: Reservation | null = null;
   #chunkMemory: Reservation | null = null;
   #onRows: RowsCallback | null = null;
+  /** Whether the response has more than SHORT_RESPONSE_CHUNKS; undefined until its first chunk. */
+  #isLong: boolean | undefined;
   /** Error that ended the read after its response. */
   #failure: BackendError | null = null;
 
@@ -182,8 +184,8 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   /** Waits for the memory of the next chunk. */
   protected *reserveChunk(bytes: number): ReadTask<void> {
     const { chunks, limits } = this.owner;
-    const isLong = sumOf(this.sizes, Number) > SHORT_RESPONSE_CHUNKS * limits.readChunkBytes;
-    this.#chunkMemory = chunks.acquire(this.client, bytes, { isBulk: isLong || this.isSlow });
+    this.#isLong ??= sumOf(this.sizes, Number) > SHORT_RESPONSE_CHUNKS * limits.readChunkBytes;
+    this.#chunkMemory = chunks.acquire(this.client, bytes, { isBulk: this.#isLong || this.isSlow });
     yield* this.#granted(this.#chunkMemory);
   }
 

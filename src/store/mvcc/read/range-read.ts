@@ -4,11 +4,12 @@ import type { Revisions } from '../check-range.js';
 import { holdsForNone, holdsForRow } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadAbortReason, ReadCallback, ReadRefusal } from '../types.js';
-import { MESSAGE_BYTES_MAX, ROW_BYTES, sumOf } from './chunk.js';
+import { MESSAGE_BYTES_MAX, sumOf } from './chunk.js';
 import { KeysOnlyRows } from './keys-only.js';
 import type { ReadOwner } from './large-read.js';
 import { FREE_PLAN_BYTES, LargeRead } from './large-read.js';
 import { RangePlan } from './plan.js';
+import { PlanTotals } from './plan-totals.js';
 import type { Reading, ReadingResult, Replaced } from './reading.js';
 import { planBranch } from './reading.js';
 import type { ReadTask } from './row-source.js';
@@ -27,9 +28,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   #succeeded = true;
   /** Whether the response is small enough to be returned whole instead of streamed. */
   #isSmall = false;
-  /** The plans that are being streamed, and the one from which the newest chunk was taken. */
+  /** The plans that are being streamed, and the position of the one from which the newest chunk was taken. */
   #streamed: readonly RangePlan[] = [];
-  #current!: RangePlan;
+  #current = 0;
   /** Number of the rows that the next chunk repeats; 0 if it has new ones. */
   #repeatedRows = 0;
   #chunkBytes = 0;
@@ -64,45 +65,44 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     const options = { succeeded: this.#succeeded, at: this.#at, limits, pageSize: this.caller.pageSize };
     const plans = planBranch(this.space, this.#reading, options);
     if (typeof plans === 'string') return plans;
+    const totals = new PlanTotals(plans);
     for (const plan of plans) {
       while (!plan.isComplete) {
-        if (!(yield* this.#maybeWalk(plan, plans))) return null;
-        if (sumOf(plans, certainBytesOf) > MESSAGE_BYTES_MAX) return 'too-large';
-        if (this.#memoryOf(plans) > limits.oneReadBytesMax) return 'no-memory';
-        if (plans.at(-1)!.isComplete) break;
-        const mayBeSmall = sumOf(plans, (one) => one.memoryBytes + rowBytesOf(one)) <= limits.readChunkBytes;
-        if (!mayBeSmall && !this.#maybeReserveFor(plans)) return null;
+        if (!(yield* this.#maybeWalk(plan, totals))) return null;
+        if (totals.certainBytes > MESSAGE_BYTES_MAX) return 'too-large';
+        if (this.#memoryOf(totals) > limits.oneReadBytesMax) return 'no-memory';
+        if (totals.isComplete) break;
+        const mayBeSmall = totals.memoryBytes + totals.rowBytes <= limits.readChunkBytes;
+        if (!mayBeSmall && !this.#maybeReserveFor(totals)) return null;
         yield;
       }
+      totals.finishOne();
     }
     const responseBytes = sumOf(plans, ({ bytes }) => bytes);
     this.#isSmall = this.planMemory === null && this.owner.admitSmall(responseBytes);
-    return this.#isSmall || this.#maybeReserveFor(plans) ? plans : null;
+    return this.#isSmall || this.#maybeReserveFor(totals) ? plans : null;
   }
 
-  /** A sort holds its memory for long, so it counts as bulk. The ranges are sorted one at a time, so only the largest pivot counts. */
-  #maybeReserveFor(plans: readonly RangePlan[], sliceBytes = 0): boolean {
-    const isBulk = plans.some(({ needsSort }) => needsSort);
-    const pivotBytes = plans.reduce((largest, plan) => Math.max(largest, plan.pivotBytes), 0);
-    const bytes = this.#memoryOf(plans) + pivotBytes + sliceBytes;
-    return this.maybeReserve(bytes, { isComplete: plans.at(-1)!.isComplete, isBulk });
+  /** A sort holds its memory for long, so it counts as bulk. */
+  #maybeReserveFor(totals: PlanTotals, sliceBytes = 0): boolean {
+    const bytes = this.#memoryOf(totals) + totals.pivotBytes + sliceBytes;
+    return this.maybeReserve(bytes, { isComplete: totals.isComplete, isBulk: totals.needsSort });
   }
 
   /** Counts the bytes that the plans take. The rows count too if the caller does not stream, since it then gets them all at once. */
-  #memoryOf(plans: readonly RangePlan[]): number {
-    const rowBytes = this.caller.delivery === undefined ? sumOf(plans, rowBytesOf) : 0;
-    return sumOf(plans, ({ memoryBytes }) => memoryBytes) + rowBytes;
+  #memoryOf({ memoryBytes, rowBytes }: PlanTotals): number {
+    return memoryBytes + (this.caller.delivery === undefined ? rowBytes : 0);
   }
 
   /** Adds the next slice to one of the plans. @returns false if there is no memory for the slice, or for the pivot of its sort */
-  *#maybeWalk(plan: RangePlan, plans: readonly RangePlan[]): ReadTask<boolean> {
+  *#maybeWalk(plan: RangePlan, totals: PlanTotals): ReadTask<boolean> {
     const states = plan.nextSlice();
     plan.reportTo(this.caller.meter);
     const lacking = plan.lacking(states);
-    if (lacking.length > 0 && !this.#maybeReserveFor(plans, sumOf(states, memoryOfState))) return false;
+    if (lacking.length > 0 && !this.#maybeReserveFor(totals, sumOf(states, memoryOfState))) return false;
     yield* this.source.fetchEach(lacking, (row, state) => state.learnFrom(row));
     plan.add(states);
-    if (plan.pivotBytes > FREE_PLAN_BYTES && !this.#maybeReserveFor(plans)) return false;
+    if (plan.pivotBytes > FREE_PLAN_BYTES && !this.#maybeReserveFor(totals)) return false;
     yield* plan.trim(this.source);
     return true;
   }
@@ -136,7 +136,8 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       if (plan.req.keysOnly) this.#keysOnly.set(plan, new KeysOnlyRows(plan, this.source));
     }
     if (sumOf(this.sizes, Number) > MESSAGE_BYTES_MAX) return this.end(null, 'too-large');
-    if (this.planMemory !== null) this.owner.plans.maybeResize(this.planMemory, this.#memoryOf(plans));
+    if (this.planMemory !== null)
+      this.owner.plans.maybeResize(this.planMemory, this.#memoryOf(PlanTotals.ofComplete(plans)));
     const revision = this.#at.currentRev;
     const kvs = plans.map((): Buffer[] => []);
     const result = {
@@ -165,8 +166,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   rewind(): void {
-    this.#repeatedRows = this.#current.rows.rewind();
-    this.#keysOnly.get(this.#current)?.rewind();
+    const plan = this.#streamed[this.#current]!;
+    this.#repeatedRows = plan.rows.rewind();
+    this.#keysOnly.get(plan)?.rewind();
   }
 
   override close(): void {
@@ -175,9 +177,9 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   *#nextChunk(): ReadTask<Buffer[]> {
-    const plan = this.#streamed.find(({ rows }) => rows.length > 0)!;
+    while (this.#streamed[this.#current]!.rows.length === 0) this.#current++;
+    const plan = this.#streamed[this.#current]!;
     const count = this.#repeatedRows;
-    this.#current = plan;
     this.#repeatedRows = 0;
     if (count === 0) this.#chunkBytes = this.owner.chunkBytes;
     yield* this.reserveChunk(Math.min(plan.bytes, Math.max(this.#chunkBytes, plan.rows.largestBytes)));
@@ -192,16 +194,6 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     if (keysOnly === undefined) return this.source.fetchFirst(plan.rows, bytesMax);
     return keysOnly.make(plan.rows.take(bytesMax, this.owner.limits.readSliceKeys));
   }
-}
-
-/** Memory of a plan's rows if all of them are held at once. */
-function rowBytesOf({ bytes, rows, req }: RangePlan): number {
-  return bytes + ROW_BYTES * (req.limit > 0 ? Math.min(req.limit, rows.length) : rows.length);
-}
-
-/** Lower bound of the response's size in bytes. It is 0 for a pending sort with a limit, which may still drop the large rows. */
-function certainBytesOf({ needsSort, req, bytes }: RangePlan): number {
-  return needsSort && req.limit > 0 ? 0 : bytes;
 }
 
 function fitsCache(plans: readonly RangePlan[], cacheBytes: number): boolean {

@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { RangeRequest } from '../../../../src/base/wire/index.js';
 import { decodeKeyValue, SortOrder, SortTarget } from '../../../../src/base/wire/index.js';
 import type { Caller, MvccOptions, RangeResult } from '../../../../src/store/mvcc/index.js';
+import { RangePlan } from '../../../../src/store/mvcc/read/plan.js';
 import { opPut, opRange, range, txn } from '../support/requests.js';
 import { ObservedStore } from './support/observed-store.js';
 import { Reader, readAll, SPILL } from './support/reader.js';
@@ -298,4 +299,19 @@ test('a read closes its view of compacted rows when it is closed', () => {
   }
   large!.close();
   expect(subject.disk.openViews).toBe(0);
+});
+
+test('a transaction of ten times the gets looks at its plans only ten times as often', () => {
+  const subject = filled();
+  const looks = vi.spyOn(RangePlan.prototype, 'rows', 'get');
+  onTestFinished(() => looks.mockRestore());
+  const looksFor = (count: number): number => {
+    looks.mockClear();
+    const success = Array.from({ length: count }, (_, i) => opRange({ key: `k${10_000 + i}` }));
+    const reader = new Reader(subject.store, txn({ success }), streamed('a'));
+    readAll(subject, [reader]);
+    expect(reader.outcome).toMatchObject({ parts: success.map(() => ({ count: 1 })) });
+    return looks.mock.calls.length;
+  };
+  expect(looksFor(1000)).toBeLessThan(11 * looksFor(100));
 });
