@@ -262,18 +262,18 @@ class TableCodec<T> implements Codec<T> {
     for (let i = fields.length - 1; i >= 0; i--) {
       const f = fields[i] as NamedField;
       if (f.oneof !== null) {
-        if (from[f.oneof.tag] === f.number) writeOne(w, f, from[f.oneof.value ?? f.name], true);
+        if (from[f.oneof.tag] === f.number) writeField(w, f, from[f.oneof.value ?? f.name], true);
         continue;
       }
       const value = from[f.name];
       if (value === undefined) {
-        if (f.always) writeOne(w, f, zeroOf(f.kind), true);
+        if (f.always) writeField(w, f, zeroOf(f.kind), true);
       } else if (f.packed) {
         writePacked(w, f, value as number[]);
       } else if (f.repeated) {
         const items = value as unknown[];
-        for (let j = items.length - 1; j >= 0; j--) writeOne(w, f, items[j], true);
-      } else writeOne(w, f, value, f.always);
+        for (let j = items.length - 1; j >= 0; j--) writeField(w, f, items[j], true);
+      } else writeField(w, f, value, f.always);
     }
   }
 }
@@ -370,7 +370,7 @@ function readOne(r: Reader, f: NamedField): unknown {
 }
 
 /** @param zeros write zeros too; an absent message is never written */
-function writeOne(w: Writer, f: NamedField, value: unknown, zeros: boolean): void {
+export function writeField(w: Writer, f: NamedField, value: unknown, zeros: boolean): void {
   const tag = f.number * 8 + wireTypeOf(f.kind);
   switch (f.kind) {
     case 'key':
@@ -431,7 +431,13 @@ function goName(proto: string): string {
   return first.replace(/_([a-z])/g, (_, c: string) => c.toUpperCase());
 }
 
-/** Decodes a client's request, which every release of etcd must be able to read in the log. @throws WireError */
-export function decodeRequest<T>(codec: Codec<T>, buf: Buffer): T {
-  return codec.read(new Reader(buf, 0, buf.length, true));
+/**
+ * Decodes a client's request, which every release of etcd must be able to read in the log.
+ * @param txnOpsMax a transaction beyond this limit is decoded only as far as is needed to reject it
+ * @throws WireError
+ */
+export function decodeRequest<T>(codec: Codec<T>, buf: Buffer, txnOpsMax = Number.POSITIVE_INFINITY): T {
+  const reader = new Reader(buf, 0, buf.length, true);
+  reader.txnOpsMax = txnOpsMax;
+  return codec.read(reader);
 }

@@ -3,7 +3,7 @@ export * from './backup.js';
 export * from './batch.js';
 export * from './cluster.js';
 export type { AnyCodec, Codec, EnumTable, Input, Kind, MessageType, NamedField, Oneof } from './codec.js';
-export { decodeRequest } from './codec.js';
+export { decodeRequest, writeField } from './codec.js';
 export * from './compaction.js';
 export * from './compare.js';
 export * from './delete-range.js';

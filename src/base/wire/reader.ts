@@ -35,6 +35,8 @@ export class Reader {
   buf: Buffer;
   pos: number;
   end: number;
+  /** The limit that a transaction is going to be checked against. See `readTxnRequest`. */
+  txnOpsMax = Number.POSITIVE_INFINITY;
   /** Last varint, as two unsigned 32-bit halves. */
   #lo = 0;
   #hi = 0;

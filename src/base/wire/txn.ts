@@ -1,6 +1,6 @@
 import type { Codec } from './codec.js';
 import { bool, defineByHand, list, message, oneof } from './codec.js';
-import { Compare, readCompare, writeCompare } from './compare.js';
+import { Compare, makeCompare, readCompare, writeCompare } from './compare.js';
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -73,7 +73,7 @@ export const TxnRequest: Codec<TxnRequest> = defineByHand<TxnRequest>(
   { make: makeTxnRequest, read: readTxnRequest, write: writeTxnRequest },
 );
 
-export function readRequestOp(r: Reader): RequestOp {
+export function readRequestOp(r: Reader, opsMax = r.txnOpsMax): RequestOp {
   let kind = 0;
   let request: RequestOp['request'] = null;
   while (r.pos < r.end) {
@@ -87,7 +87,7 @@ export function readRequestOp(r: Reader): RequestOp {
     if (tag === 10) request = readRangeRequest(r);
     else if (tag === 18) request = readPutRequest(r);
     else if (tag === 26) request = readDeleteRangeRequest(r);
-    else request = readTxnRequest(r);
+    else request = readTxnRequest(r, opsMax);
     r.leave(outer);
   }
   return makeRequestOp(kind, request);
@@ -114,7 +114,15 @@ export function writeRequestOp(w: Writer, m: RequestOp): void {
   w.close(m.kind * 8 + 2, mark);
 }
 
-export function readTxnRequest(r: Reader): TxnRequest {
+/** An empty item takes two bytes of a request, and would take up to fifty times as much memory as an object of its own. */
+const EMPTY_COMPARE = Object.freeze(makeCompare());
+const EMPTY_OP = Object.freeze(makeRequestOp(OpKind.NONE, null));
+
+/**
+ * @param opsMax each list keeps at most one item more than this, which is enough for the transaction to be rejected. The limit of a
+ * nested transaction is lower by the length of its parent's lists
+ */
+export function readTxnRequest(r: Reader, opsMax = r.txnOpsMax): TxnRequest {
   const m = makeTxnRequest();
   while (r.pos < r.end) {
     const tag = r.tag();
@@ -123,9 +131,15 @@ export function readTxnRequest(r: Reader): TxnRequest {
       continue;
     }
     const outer = r.enter();
-    if (tag === 10) m.compare.push(readCompare(r));
-    else if (tag === 18) m.success.push(readRequestOp(r));
-    else m.failure.push(readRequestOp(r));
+    const isEmpty = r.pos === r.end;
+    if (tag === 10) {
+      const compare = isEmpty ? EMPTY_COMPARE : readCompare(r);
+      if (m.compare.length <= opsMax) m.compare.push(compare);
+    } else {
+      const ops = tag === 18 ? m.success : m.failure;
+      const op = isEmpty ? EMPTY_OP : readRequestOp(r, opsMax - ops.length - 1);
+      if (ops.length <= opsMax) ops.push(op);
+    }
     r.leave(outer);
   }
   return m;

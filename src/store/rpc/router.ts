@@ -178,7 +178,7 @@ export class Router implements StreamContext {
       this.#startSpan(route.rpc, call);
       call.identity = this.#member.guard.identityOf(call);
       call.meter = new CallMeter(this.#traffic, route.rpc, call);
-      const request = decodeRequest(route.rpc.request, call.request) as never;
+      const request = decodeRequest(route.rpc.request, call.request, this.#member.limits.maxTxnOps) as never;
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
       const { learner } = route;

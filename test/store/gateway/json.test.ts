@@ -16,7 +16,8 @@ import { JsonSplitter } from '../../../src/store/gateway/json/codec/splitter.js'
 import { arbitraryMessage } from '../../base/wire/arbitraries.js';
 import { check } from '../../support/vitest/fc.js';
 
-const read = (codec: AnyCodec, text: string): unknown => fromJson(codec, Buffer.from(text));
+const read = (codec: AnyCodec, text: string): unknown =>
+  codec.decode(fromJson(codec, Buffer.from(text), Infinity).bytes!);
 
 describe('messages as JSON', () => {
   const codecs = [
@@ -34,6 +35,16 @@ describe('messages as JSON', () => {
         { runs: 20 },
       );
     }
+  });
+
+  test('are measured exactly, but not kept, beyond the limit on their size', () => {
+    check(
+      fc.property(arbitraryMessage(TxnRequest), fc.nat(300), (message, bytesMax) => {
+        const { length } = TxnRequest.encode(message as never);
+        const { size, bytes } = fromJson(TxnRequest, Buffer.from(toJson(TxnRequest, message)), bytesMax);
+        expect([size, bytes?.length]).toEqual([length, length > bytesMax ? undefined : length]);
+      }),
+    );
   });
 
   test('leave out zero values, except the set field of a oneof', () => {
@@ -129,7 +140,7 @@ describe('the JSON splitter', () => {
 });
 
 test('a property name of Object.prototype is not accepted as an enum value', () => {
-  const alarms = fromJson(AlarmResponse, Buffer.from('{"alarms":[{"alarm":"constructor"},{"alarm":"__proto__"}]}'));
+  const alarms = read(AlarmResponse, '{"alarms":[{"alarm":"constructor"},{"alarm":"__proto__"}]}');
   expect(toJson(AlarmResponse, alarms)).toBe('{"alarms":[{},{}]}');
 });
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { RequestOp } from '../../../src/base/wire/index.js';
-import { OpKind } from '../../../src/base/wire/index.js';
+import { decodeRequest, OpKind, TxnRequest } from '../../../src/base/wire/index.js';
 import {
   checkDeleteRange,
   checkPut,
@@ -151,4 +151,24 @@ describe('a transaction that skips the log', () => {
       ),
     ).toBe(false);
   });
+});
+
+it('a transaction that is decoded under the limit on operations is whole, or is rejected for the same reason', () => {
+  const list = <T>(item: fc.Arbitrary<T>) => fc.array(item, { maxLength: 4 });
+  const anyTxn = (depth: number): fc.Arbitrary<TxnRequest> => {
+    const leaf = fc.constantFrom(opRange({ key: 'a' }), opRange({ key: 'b' }), opPut('a'), opTxn({}));
+    const op = depth === 0 ? leaf : fc.oneof(leaf, anyTxn(depth - 1).map(opTxn));
+    const compares = list(fc.nat(9).map((n) => compare({ key: n === 0 ? '' : 'a' })));
+    return fc.record({ compare: compares, success: list(op), failure: list(op) });
+  };
+  checkProperty(
+    fc.property(anyTxn(2), fc.nat(12), (request, opsMax) => {
+      const bytes = TxnRequest.encode(request);
+      const decoded = decodeRequest(TxnRequest, bytes, opsMax);
+      const refusal = checkTxn(request, opsMax);
+      expect(checkTxn(decoded, opsMax)).toBe(refusal);
+      if (refusal === null) expect(TxnRequest.encode(decoded)).toEqual(bytes);
+      expect(decoded.success.length).toBeLessThanOrEqual(opsMax + 1);
+    }),
+  );
 });

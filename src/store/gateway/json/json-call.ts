@@ -19,9 +19,9 @@ export interface JsonCall {
 /** @returns the message as protobuf, or the reason to refuse it */
 export function encodeRequest(rpc: Rpc, json: Buffer, bytesMax: number): Buffer | Status {
   try {
-    const bytes = rpc.request.encode(fromJson(rpc.request, json) as object);
-    if (bytes.length <= bytesMax) return bytes;
-    const message = `grpc: received message larger than max (${bytes.length} vs. ${bytesMax})`;
+    const { bytes, size } = fromJson(rpc.request, json, bytesMax);
+    if (bytes !== null) return bytes;
+    const message = `grpc: received message larger than max (${size} vs. ${bytesMax})`;
     return { code: Code.RESOURCE_EXHAUSTED, message };
   } catch (err) {
     if (!(err instanceof JsonError)) throw err;

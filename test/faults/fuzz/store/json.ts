@@ -30,11 +30,10 @@ const others = fc.oneof(
 /** Reads one value, which must also be JSON to Node, and must stay the same through protobuf and JSON again. */
 function read(codec: AnyCodec, json: Buffer): void {
   JSON.parse(json.toString());
-  const request = fromJson(codec, json) as object;
-  const text = toJson(codec, request);
+  const again = (body: Buffer): string => toJson(codec, codec.decode(fromJson(codec, body, Infinity).bytes!));
+  const text = again(json);
   JSON.parse(text);
-  assert.equal(toJson(codec, fromJson(codec, Buffer.from(text))), text);
-  codec.encode(request);
+  assert.equal(again(Buffer.from(text)), text);
 }
 
 /** The first byte picks the request; the rest is a body with one or more of them. */

@@ -4,80 +4,78 @@ import type { JsonField } from './fields.js';
 import { tableOf } from './fields.js';
 import { integerOf } from './integer.js';
 import { JsonError } from './json-error.js';
+import { MessageBuilder } from './message-builder.js';
 import type { Token } from './tokens.js';
 import { Tokens } from './tokens.js';
 
-type Loose = Record<string, unknown>;
+/** An error quotes at most this many characters of the request. */
+const QUOTED_MAX = 1024;
 
 /**
- * Reads a message like protojson with DiscardUnknown: either name of a field, 64-bit integers as numbers or strings,
- * enums by name or number, base64 of either alphabet. null counts as absent.
- * @param bytes one JSON value (JsonSplitter)
+ * Converts a message to protobuf. It reads like protojson with DiscardUnknown: either name of a field, 64-bit integers as numbers or
+ * strings, enums by name or number, base64 of either alphabet. null counts as absent. It builds no objects, since those of a long list
+ * would take fifty times the memory of their text.
+ * @param json one JSON value (JsonSplitter)
+ * @returns the size of the message, and its bytes unless there are more than `bytesMax`
  * @throws JsonError
  */
-export function fromJson(codec: AnyCodec, bytes: Buffer): unknown {
-  return readMessage(codec, new Tokens(bytes), 0);
+export function fromJson(codec: AnyCodec, json: Buffer, bytesMax: number): Pick<MessageBuilder, 'size' | 'bytes'> {
+  const out = new MessageBuilder(bytesMax);
+  readMessage(codec, new Tokens(json), out, 0);
+  return { size: out.size, bytes: out.bytes };
 }
 
-function readMessage(codec: AnyCodec, tokens: Tokens, depth: number): Loose {
+function readMessage(codec: AnyCodec, tokens: Tokens, out: MessageBuilder, depth: number): void {
   if (depth > DEPTH_MAX) throw new JsonError('proto: exceeded max recursion depth');
   const open = tokens.next();
   if (open.kind !== '{') throw unexpected(tokens, open);
   const { byName } = tableOf(codec);
-  const out = codec.make() as Loose;
-  const seen = new Set<number>();
-  const oneofs = new Set<string>();
-  for (;;) {
-    const name = tokens.next();
-    if (name.kind === '}') return out;
+  const seen: JsonField[] = [];
+  const oneofs: string[] = [];
+  for (let name = tokens.next(); name.kind !== '}'; name = tokens.next()) {
     const f = byName.get(name.text);
     if (f === undefined) {
       tokens.skip();
       continue;
     }
-    if (seen.has(f.number)) throw at(tokens, name, `duplicate field ${name.raw}`);
-    seen.add(f.number);
+    if (seen.includes(f)) throw at(tokens, name, `duplicate field ${name.raw}`);
+    seen.push(f);
     if (tokens.peek() === 'n') {
       tokens.next();
-    } else if (f.repeated) {
-      out[f.name] = readList(f, tokens, depth);
-    } else if (f.oneof === null) {
-      const value = readOne(f, tokens, depth);
-      if (value !== undefined) out[f.name] = value;
-    } else {
+      continue;
+    }
+    if (f.oneof !== null) {
       const { tag, proto } = f.oneof;
-      if (oneofs.has(tag)) {
+      if (oneofs.includes(tag)) {
         throw at(tokens, name, `error parsing ${name.raw}, oneof ${codec.name}.${proto} is already set`);
       }
-      oneofs.add(tag);
-      out[f.oneof.value ?? f.name] = readOne(f, tokens, depth);
-      out[tag] = f.number;
+      oneofs.push(tag);
     }
+    if (f.repeated) readList(f, tokens, out, depth);
+    else readOne(f, tokens, out, depth);
   }
 }
 
-function readList(f: JsonField, tokens: Tokens, depth: number): unknown[] {
+function readList(f: JsonField, tokens: Tokens, out: MessageBuilder, depth: number): void {
   const open = tokens.next();
   if (open.kind !== '[') throw unexpected(tokens, open);
-  const items: unknown[] = [];
-  while (tokens.peek() !== ']') {
-    const item = readOne(f, tokens, depth);
-    if (item !== undefined) items.push(item);
-  }
+  while (tokens.peek() !== ']') readOne(f, tokens, out, depth);
   tokens.next();
-  return items;
 }
 
-/** @returns undefined for an unknown enum name */
-function readOne(f: JsonField, tokens: Tokens, depth: number): unknown {
-  if (f.kind === 'message') return readMessage((f.message as () => AnyCodec)(), tokens, depth + 1);
+function readOne(f: JsonField, tokens: Tokens, out: MessageBuilder, depth: number): void {
+  if (f.kind === 'message') {
+    const start = out.size;
+    readMessage((f.message as () => AnyCodec)(), tokens, out, depth + 1);
+    return out.wrap(f, start);
+  }
   const token = tokens.next();
   const value = scalarOf(f, token);
-  if (value === null) throw at(tokens, token, `invalid value for ${f.type} field ${f.json}: ${token.raw}`);
-  return value;
+  if (value === null) throw at(tokens, token, `invalid value for ${f.type} field ${f.json}: ${quoted(token)}`);
+  if (value !== undefined) out.add(f, value);
 }
 
-/** @returns null if the token is not a value of this type */
+/** @returns null if the token is not a value of this type, and undefined for an unknown name of an enum */
 function scalarOf(f: JsonField, token: Token): unknown {
   switch (f.kind) {
     case 'bool':
@@ -135,7 +133,11 @@ function bytesOf(text: string): Buffer | null {
 }
 
 function unexpected(tokens: Tokens, token: Token): JsonError {
-  return tokens.syntaxError(token.at, `unexpected token ${token.raw}`);
+  return tokens.syntaxError(token.at, `unexpected token ${quoted(token)}`);
+}
+
+function quoted({ raw }: Token): string {
+  return raw.length > QUOTED_MAX ? `${raw.slice(0, QUOTED_MAX)}...` : raw;
 }
 
 function at(tokens: Tokens, token: Token, text: string): JsonError {

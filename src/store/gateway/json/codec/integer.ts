@@ -3,7 +3,7 @@ import type { Token } from './tokens.js';
 
 /** Number at the start of a string, not followed by a letter, digit or sign. */
 const LEADING = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?(?![-+._a-zA-Z0-9])/;
-/** Maximum number of digits of a uint64. It keeps a large exponent from making a huge string. */
+/** Maximum number of digits of a uint64. It keeps a large exponent or a long number from making a huge bigint. */
 const DIGITS_MAX = 20;
 
 /**
@@ -31,6 +31,6 @@ function digitsOf(whole: string, fraction: string, exponent: number): string | n
     return whole + fraction.padEnd(exponent, '0') || '0';
   }
   const kept = whole.length + exponent;
-  if (fraction !== '' || kept < 0 || /[1-9]/.test(whole.slice(kept))) return null;
+  if (fraction !== '' || kept < 0 || kept > DIGITS_MAX || /[1-9]/.test(whole.slice(kept))) return null;
   return whole.slice(0, kept) || '0';
 }

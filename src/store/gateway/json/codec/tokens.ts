@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { JsonError } from './json-error.js';
 
 export interface Token {
@@ -14,7 +15,6 @@ export interface Token {
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const PLAIN = /[^"\\]*/y;
 const SKIPPED = /[\s,:]*/y;
-const ESCAPED: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' };
 
 /**
  * Tokens of a value that is valid JSON. Strings are checked like in protojson, which is stricter than encoding/json:
@@ -63,67 +63,58 @@ export class Tokens {
 
   /** Position as `(line 1:8)`: both count from 1, columns in characters. */
   position(at: number): string {
-    const before = this.#chars.slice(0, at);
-    const line = before.split('\n').length;
-    const from = before.lastIndexOf('\n') + 1;
-    return `(line ${line}:${[...this.#bytes.toString('utf8', from, at)].length + 1})`;
+    let [line, column] = [1, 1];
+    for (let i = 0; i < at; i++) {
+      const byte = this.#bytes[i] as number;
+      if (byte === NEWLINE) {
+        line++;
+        column = 1;
+      } else if (!isContinuation(byte)) column++;
+    }
+    return `(line ${line}:${column})`;
   }
 
   syntaxError(at: number, text: string): JsonError {
     return new JsonError(`proto: syntax error ${this.position(at)}: ${text}`);
   }
 
+  /** Checks a string, and then decodes it as a whole: a text that is joined from its pieces would take 32 bytes for each escape. */
   #string(at: number): Token {
     const chars = this.#chars;
-    let from = at + 1;
-    let text = '';
-    for (;;) {
+    for (let from = at + 1; ; ) {
       const end = endOf(PLAIN, chars, from);
-      text += this.#utf8(at, from, end);
+      const isValid = !HIGH.test(chars.slice(from, end)) || isUtf8(this.#bytes.subarray(from, end));
+      if (!isValid) throw this.syntaxError(at, 'invalid UTF-8 in string');
       if (chars.charAt(end) === '"') {
         this.#at = end + 1;
-        return { kind: '"', at, raw: this.#bytes.toString('utf8', at, end + 1), text };
+        const raw = this.#bytes.toString('utf8', at, end + 1);
+        return { kind: '"', at, raw, text: from === at + 1 ? raw.slice(1, -1) : (JSON.parse(raw) as string) };
       }
-      const letter = chars.charAt(end + 1);
-      if (letter === 'u') {
-        const unit = Number.parseInt(chars.slice(end + 2, end + 6), 16);
-        from = end + 6;
-        if (unit < 0xd800 || unit > 0xdfff) {
-          text += String.fromCharCode(unit);
-          continue;
-        }
-        text += this.#pair(at, unit, from);
-        from += 6;
-      } else {
-        text += ESCAPED[letter] ?? letter;
-        from = end + 2;
-      }
+      from = chars.charAt(end + 1) === 'u' ? this.#endOfUnicode(at, end) : end + 2;
     }
   }
 
-  /** Reads the second half of a surrogate pair, which must follow the first. */
-  #pair(at: number, first: number, from: number): string {
-    const second = this.#chars.slice(from, from + 6);
+  /** Skips the escape of a UTF-16 unit at `from`, and the second half of a surrogate pair, which must follow the first. */
+  #endOfUnicode(at: number, from: number): number {
+    const first = Number.parseInt(this.#chars.slice(from + 2, from + 6), 16);
+    if (first < 0xd800 || first > 0xdfff) return from + 6;
+    const second = this.#chars.slice(from + 6, from + 12);
     if (second.length < 6) throw new JsonError('proto: unexpected EOF');
     const unit = /^\\u[0-9a-fA-F]{4}$/.test(second) ? Number.parseInt(second.slice(2), 16) : 0;
     if (first > 0xdbff || unit < 0xdc00 || unit > 0xdfff) {
       throw this.syntaxError(at, `invalid escape code ${JSON.stringify(second)} in string`);
     }
-    return String.fromCharCode(first, unit);
-  }
-
-  #utf8(at: number, from: number, end: number): string {
-    const plain = this.#chars.slice(from, end);
-    if (!HIGH.test(plain)) return plain;
-    const text = this.#bytes.toString('utf8', from, end);
-    if (text.includes('\ufffd') && !Buffer.from(text).equals(this.#bytes.subarray(from, end))) {
-      throw this.syntaxError(at, 'invalid UTF-8 in string');
-    }
-    return text;
+    return from + 12;
   }
 }
 
 const HIGH = /[^\0-\x7f]/;
+const NEWLINE = 0x0a;
+
+/** Whether a byte of UTF-8 is not the first of its character. */
+function isContinuation(byte: number): boolean {
+  return (byte & 0xc0) === 0x80;
+}
 
 function endOf(pattern: RegExp, text: string, from: number): number {
   pattern.lastIndex = from;
