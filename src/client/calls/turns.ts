@@ -1,9 +1,10 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import { KeelError } from '../errors.js';
 
 /** Lets the tasks of one program take turns, by name and in the order of their arrival. */
 export class Turns {
   /** Waiting tasks of each name whose turn is taken. */
-  readonly #waiting = new Map<string, Set<() => void>>();
+  readonly #waiting = new TextMap<Set<() => void>>();
 
   isTaken(name: string): boolean {
     return this.#waiting.has(name);

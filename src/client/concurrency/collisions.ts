@@ -2,6 +2,7 @@
  * Warns of a wait that may never end because two names collide. A waiter sees only the keys just ahead of it, so the client
  * looks at the holders from time to time, once for all its waiters of a queue.
  */
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { ClientCore } from '../core/client-core.js';
 import { fromKey, quoted, toKey } from '../messages/bytes.js';
 import type { KeyValue } from '../messages/results.js';
@@ -26,13 +27,13 @@ interface Monitor {
   readonly stop: AbortController;
 }
 
-const monitorsByClient = new WeakMap<ClientCore, Map<string, Monitor>>();
+const monitorsByClient = new WeakMap<ClientCore, TextMap<Monitor>>();
 
 /** Checks the queue for collisions until the wait has ended. */
 export async function warnOfCollisions<T>(client: BasicClient, queue: Queue, wait: Promise<T>): Promise<T> {
   const { core, prefix } = client.caller;
   const name = `${queue.kind} ${prefix}${toKey(queue.prefix)}`;
-  const monitors = monitorsByClient.get(core) ?? new Map<string, Monitor>();
+  const monitors = monitorsByClient.get(core) ?? new TextMap<Monitor>();
   const monitor = monitors.get(name) ?? { waiters: 0, stop: new AbortController() };
   monitorsByClient.set(core, monitors.set(name, monitor));
   if (monitor.waiters++ === 0) keepChecking(client, queue, monitor.stop.signal).catch(() => {});

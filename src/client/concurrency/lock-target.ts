@@ -1,5 +1,6 @@
 /** What a call of withLock, withLeadership or withSemaphore waits for. Each function throws ERR_INVALID_ARGUMENT. */
 
+import { TextSet } from '../../base/util/collections/text-map.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { fromKey, quoted, toKey } from '../messages/bytes.js';
@@ -35,7 +36,7 @@ export function jobLock(name: Bytes): LockTarget {
 }
 
 export function locks(given: Bytes | readonly Bytes[]): LockTarget {
-  const names = [...new Set([given].flat().map(toKey))].map(fromKey);
+  const names = [...new TextSet([given].flat().map(toKey))].map(fromKey);
   const [first] = names;
   if (first === undefined) throw new KeelError('ERR_INVALID_ARGUMENT', 'withLock: the list of names is empty');
   if (names.length === 1) return oneLock(first);

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
 import { fromKey, toBuffer, toKey } from '../messages/bytes.js';
@@ -41,7 +42,7 @@ export interface Position {
 }
 
 /** Keys that are being swept, of each session. */
-const swept = new WeakMap<RenewedLease, Set<string>>();
+const swept = new WeakMap<RenewedLease, TextSet>();
 
 /**
  * A task's place in the queue of a lock or an election. A session creates the key `name/<lease in hex>`, and the oldest
@@ -264,7 +265,7 @@ export class Place {
   #sweep(): void {
     const session = this.session;
     const { client, signal } = session;
-    const keys = swept.get(session) ?? new Set();
+    const keys = swept.get(session) ?? new TextSet();
     if (keys.has(this.absolute)) return;
     swept.set(session, keys.add(this.absolute));
     const loop = async () => {

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
@@ -110,7 +111,7 @@ export class SemaphorePlace extends Place {
 
   /** Waits until at most `count` of these keys are left. */
   async #enoughLeave(kvs: readonly KeyValue[], revision: number, signal: AbortSignal): Promise<void> {
-    const left = new Set(kvs.map(({ key }) => toKey(key)));
+    const left = new TextSet(kvs.map(({ key }) => toKey(key)));
     const isEnough = ({ key }: KeyValue) => left.delete(toKey(key)) && left.size <= this.#count;
     await nextChange(
       this.session.client,

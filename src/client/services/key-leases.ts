@@ -2,7 +2,9 @@
  * The leases that `put` and `update` grant for a `ttl`. Each holds one key, and every member keeps it in memory until it expires. So the
  * client revokes it once its key has been written again or deleted.
  */
+
 import { createHash } from 'node:crypto';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import * as wire from '../../base/wire/index.js';
 import type { Caller, CallOptions } from '../calls/caller.js';
 import type { ClientCore } from '../core/client-core.js';
@@ -23,7 +25,7 @@ interface Shared {
   /** False once a put was allowed only without its previous value, for a user who may write but not read. */
   mayReadPrevious: boolean;
   /** Leases by their key in the whole keyspace, the oldest first. */
-  readonly remembered: Map<string, LeaseId>;
+  readonly remembered: TextMap<LeaseId>;
   /** The leases that the program has last renewed with `keepAliveOnce`, the oldest first. */
   readonly renewed: Set<LeaseId>;
 }
@@ -39,7 +41,7 @@ export class KeyLeases {
     this.#caller = caller;
     this.#shared = sharedOfClients.get(caller.core) ?? {
       mayReadPrevious: true,
-      remembered: new Map(),
+      remembered: new TextMap(),
       renewed: new Set(),
     };
     sharedOfClients.set(caller.core, this.#shared);

@@ -1,3 +1,5 @@
+import { TextMap, TextSet } from '../../base/util/collections/text-map.js';
+
 /**
  * Keeps the parts of a stored JSON value that a program could not see when it read the value and wrote it back: fields
  * that its schema left out, and digits that a JavaScript number does not hold.
@@ -126,7 +128,7 @@ export class Rewrite {
 
   /** An element that is unchanged is found again wherever it has moved. */
   #mergeLists(old: Tagged[], known: Tagged[], next: Tagged[]): Tagged[] {
-    const places = new Map<string, number[]>();
+    const places = new TextMap<number[]>();
     for (let i = known.length - 1; i >= 0; i--) {
       const text = identity(known[i] as Tagged);
       if (!places.get(text)?.push(i)) places.set(text, [i]);
@@ -147,15 +149,15 @@ export class Rewrite {
 
   #strandUntraced(old: Tagged[], shown: Tagged[]): void {
     const fields = fieldsIn(old);
-    const objects = new Map<string, Set<Fields>>();
+    const objects = new TextMap<Set<Fields>>();
     for (const { parent, from } of fields) objects.set(parent, (objects.get(parent) ?? new Set()).add(from));
     this.#strand(fieldsNotIn(old, shown), objects);
   }
 
   /** @param objects the objects of an array that the schema may have filtered, by their path */
-  #strand(fields: readonly FieldAt[], objects?: ReadonlyMap<string, Set<Fields>>): void {
+  #strand(fields: readonly FieldAt[], objects?: TextMap<Set<Fields>>): void {
     const array = this.#arrays++;
-    const groups = new Map<string, StrandedFields>();
+    const groups = new TextMap<StrandedFields>();
     for (const field of fields) {
       const path = `${array}${field.path}`;
       const group = groups.get(path) ?? { path, fields: [], peers: [...(objects?.get(field.parent) ?? [])] };
@@ -194,7 +196,7 @@ function fieldsIn(value: Tagged, parent = '\0', found: FieldAt[] = []): FieldAt[
 
 /** Returns the fields of a value whose paths are in none of the others. */
 function fieldsNotIn(value: Tagged, others: Tagged[]): FieldAt[] {
-  const paths = new Set(fieldsIn(others).map(({ path }) => path));
+  const paths = new TextSet(fieldsIn(others).map(({ path }) => path));
   return fieldsIn(value).filter(({ path }) => !paths.has(path));
 }
 
@@ -210,8 +212,8 @@ function isInSameOrder(old: Tagged[], known: Tagged[]): boolean {
 }
 
 /** Returns the values of each field in the elements of an array, except objects and arrays. */
-function columnsOf(list: Tagged[]): Map<string, string[]> {
-  const columns = new Map<string, string[]>();
+function columnsOf(list: Tagged[]): TextMap<string[]> {
+  const columns = new TextMap<string[]>();
   for (const [name, value] of list.filter(isFields).flatMap((element) => Object.entries(element))) {
     if (typeof value === 'object') continue;
     if (!columns.get(name)?.push(identity(value))) columns.set(name, [identity(value)]);
@@ -220,8 +222,8 @@ function columnsOf(list: Tagged[]): Map<string, string[]> {
 }
 
 /** Returns how the numbers in a value are written, by their path and value. Null stands for several spellings. */
-function spellingsIn(value: Tagged): Map<string, string | null> {
-  const spellings = new Map<string, string | null>();
+function spellingsIn(value: Tagged): TextMap<string | null> {
+  const spellings = new TextMap<string | null>();
   mapNumbers(value, '', (number, key) => {
     spellings.set(key, spellings.has(key) && spellings.get(key) !== number ? null : number);
     return number;
@@ -229,7 +231,7 @@ function spellingsIn(value: Tagged): Map<string, string | null> {
   return spellings;
 }
 
-function withSpellings(value: Tagged, spellings: ReadonlyMap<string, string | null>): Tagged {
+function withSpellings(value: Tagged, spellings: TextMap<string | null>): Tagged {
   return mapNumbers(value, '', (number, key) => spellings.get(key) ?? number);
 }
 

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import type { Bytes } from '../messages/bytes.js';
 import type { Pacer } from '../recipe-parts/pacer.js';
 import { pages } from '../recipe-parts/scan.js';
@@ -141,7 +142,7 @@ export class LiveFollower<T> {
   /** @returns a feed without `prevKv` if the check has passed, and undefined if the member was lost first */
   async #takeAndCheck(feed: Feed): Promise<Feed | undefined> {
     const stop = following(this.#stopped);
-    const continued = new Set<string>();
+    const continued = new TextSet();
     const { revision, count } = this.#state;
     let next: Feed | undefined;
     let failure: unknown;
@@ -172,7 +173,7 @@ export class LiveFollower<T> {
   }
 
   /** @param continued gets the keys that change; null if the feed is not suspect. @throws OtherPast */
-  async #take(watch: Watch, continued: Set<string> | null): Promise<void> {
+  async #take(watch: Watch, continued: TextSet | null): Promise<void> {
     let news: News<T>[] = [];
     for await (const item of watch.events()) {
       if (this.#pacer.isDue) await this.#pacer.rest();

@@ -110,7 +110,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> implements Readon
 
   /** Iterates over pairs of key and decoded value. */
   entries(): MapIter<[string, T]> {
-    return this.#state.values.entries();
+    return this.#state.values[Symbol.iterator]();
   }
 
   [Symbol.iterator](): MapIter<[string, T]> {
@@ -137,7 +137,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> implements Readon
 
   /** @internal lets console.log show the entries */
   [inspect.custom](depth: number, options: InspectOptions): string {
-    return depth < 0 ? '[LiveMap]' : `Live${inspect(this.#state.values, { ...options, depth })}`;
+    return depth < 0 ? '[LiveMap]' : `Live${inspect(new Map(this.#state.values), { ...options, depth })}`;
   }
 
   /** Stops following the store. The map keeps its last state. */

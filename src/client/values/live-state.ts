@@ -1,4 +1,6 @@
 import { crc32c } from '../../base/util/bytes/crc32c.js';
+import type { TextSet } from '../../base/util/collections/text-map.js';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { KeelError } from '../errors.js';
 import type { KeyValue, RangeResult, WatchEvent } from '../messages/results.js';
 import type { Pacer } from '../recipe-parts/pacer.js';
@@ -23,10 +25,10 @@ const IN_PLACE_MAX = 2000;
 
 /** The keys of a live map. They go from one revision to another in a single step, however long its preparation takes. */
 export class LiveState<T> {
-  values = new Map<string, T>();
+  values = new TextMap<T>();
   revision = 0;
   /** Stamps of all keys, also of those without a valid value. */
-  #stamps = new Map<string, number>();
+  #stamps = new TextMap<number>();
   readonly #format: Format<T, never>;
   readonly #pacer: Pacer;
   readonly #stopped: AbortSignal;
@@ -45,8 +47,8 @@ export class LiveState<T> {
 
   /** Takes all keys of one revision. @returns what differs; for the first read, only the invalid values */
   async replace(pages: Pages): Promise<News<T>[]> {
-    const values = new Map<string, T>();
-    const stamps = new Map<string, number>();
+    const values = new TextMap<T>();
+    const stamps = new TextMap<number>();
     const news: News<T>[] = [];
     let revision = 0;
     for await (const { kvs, header } of pages) {
@@ -123,7 +125,7 @@ export class LiveState<T> {
    * @param continued the keys that have changed since, which `isContinuedBy` has compared instead
    * @throws OtherPast
    */
-  async compare(pages: Pages, count: number, continued: ReadonlySet<string>): Promise<void> {
+  async compare(pages: Pages, count: number, continued: TextSet): Promise<void> {
     let missing = count;
     for await (const { kvs } of pages) {
       missing -= kvs.length;
@@ -136,8 +138,8 @@ export class LiveState<T> {
     if (missing !== 0) throw new OtherPast();
   }
 
-  async #copy<V>(map: ReadonlyMap<string, V>): Promise<Map<string, V>> {
-    const copy = new Map<string, V>();
+  async #copy<V>(map: TextMap<V>): Promise<TextMap<V>> {
+    const copy = new TextMap<V>();
     for (const [key, value] of map) {
       if (this.#pacer.isDue) await this.#pacer.rest();
       copy.set(key, value);
@@ -145,7 +147,7 @@ export class LiveState<T> {
     return copy;
   }
 
-  #show(values: Map<string, T>, stamps: Map<string, number>, revision: number): void {
+  #show(values: TextMap<T>, stamps: TextMap<number>, revision: number): void {
     this.#stopped.throwIfAborted();
     this.values = values;
     this.#stamps = stamps;

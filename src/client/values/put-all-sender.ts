@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import {
   CompareResult,
   CompareTarget,
@@ -84,7 +85,7 @@ export class PutAllSender implements Sender<Entry> {
   async send(part: Entry[], timeoutMs: number): Promise<Entry[]> {
     const { client, guard } = this.#shared;
     const count = Math.min(part.length, this.inDoubt || Math.ceil(part.length / 2 ** this.#conflicts));
-    const entries = [...new Map(part.slice(0, count).map((entry) => [entry.key, entry])).values()];
+    const entries = [...new TextMap(part.slice(0, count).map((entry) => [entry.key, entry])).values()];
     const isRepeatable = this.#conflicts < CONFLICTS_MAX;
     const unchanged = isRepeatable ? entries.map(({ key }) => unchangedSince(key, this.#revision)) : [];
     const success = entries.map(({ name, value }) => makeRequestOp(OpKind.PUT, putRequest(name, value, {})));

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import type { CallOptions } from '../calls/caller.js';
 import { GrpcCode } from '../core/status.js';
 import { KeelError } from '../errors.js';
@@ -91,7 +92,7 @@ async function writeAll(
   const begin = async (entries: Entry[]) => {
     const start = taken;
     taken += entries.length;
-    const keys = new Set(entries.map(({ key }) => key));
+    const keys = new TextSet(entries.map(({ key }) => key));
     // The server will probably reject such an entry. Nothing overtakes it, so that nothing is in doubt then.
     const isOversized = sizeOf(entries[0] as Entry) > writer.limits.bytes;
     const batch: Batch = {

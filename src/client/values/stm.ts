@@ -1,3 +1,4 @@
+import { TextMap, TextSet } from '../../base/util/collections/text-map.js';
 import type { CallOptions } from '../calls/caller.js';
 import { KeelError } from '../errors.js';
 import type { Bytes } from '../messages/bytes.js';
@@ -102,10 +103,10 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
   readonly #format: Format<Out, In>;
   readonly #isolation: Isolation;
   readonly #call: CallOptions;
-  readonly #reads = new Map<string, Promise<KeyValue | undefined>>();
-  readonly #writes = new Map<string, Write>();
+  readonly #reads = new TextMap<Promise<KeyValue | undefined>>();
+  readonly #writes = new TextMap<Write>();
   /** The keys of whose stored value the function has seen every field and digit. */
-  readonly #shownWhole = new Set<string>();
+  readonly #shownWhole = new TextSet();
   /** Revision of the first read, at which the serializable levels read all keys. */
   #snapshot: Promise<number> | null = null;
   #isOver = false;
@@ -160,7 +161,7 @@ export class Attempt<Out, In> implements Transaction<Out, In> {
   /** @returns false after a conflict. @throws KeelError ERR_GUARD_FAILED */
   async commit(guard: GuardOptions['guard']): Promise<boolean> {
     this.#isOver = true;
-    const seen = new Map<string, number>();
+    const seen = new TextMap<number>();
     for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
     const [anyRead] = seen.keys();
     const success: Op[] = [];

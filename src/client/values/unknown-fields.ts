@@ -4,7 +4,9 @@
  *
  * A Standard Schema has no list of its fields. So it is asked: a field that it knows changes its result.
  */
+
 import { inspect } from 'node:util';
+import { TextMap, TextSet } from '../../base/util/collections/text-map.js';
 import type { HiddenField, Rewrite, StoredField } from './json-rewrite.js';
 
 /** Returns what the schema makes of a JSON text. It rejects if the text does not fit. */
@@ -114,9 +116,9 @@ function fits(read: Read, json: string): Promise<boolean> {
 
 /** Whether some part of the schema's result is always one thing for the first text, and always another for the second. */
 async function differ(read: Read, ...texts: [string, string]): Promise<boolean> {
-  const partsOf = (text: string) => read(text).then(leaves, () => new Map([['', 'does not fit']]));
+  const partsOf = (text: string) => read(text).then(leaves, () => new TextMap([['', 'does not fit']]));
   const first = [await partsOf(texts[0]), await partsOf(texts[1])] as const;
-  let paths = [...new Set([...first[0].keys(), ...first[1].keys()])].filter(
+  let paths = [...new TextSet([...first[0].keys(), ...first[1].keys()])].filter(
     (path) => first[0].get(path) !== first[1].get(path) && !path.includes(MADE_UP_NAME),
   );
   for (const which of TRIALS) {
@@ -128,8 +130,8 @@ async function differ(read: Read, ...texts: [string, string]): Promise<boolean> 
 }
 
 /** Describes each part of a value, by its path. */
-function leaves(value: unknown): Map<string, string> {
-  const found = new Map<string, string>();
+function leaves(value: unknown): TextMap<string> {
+  const found = new TextMap<string>();
   const visited = new Set<unknown>();
   const visit = (part: unknown, path: string): void => {
     if (typeof part !== 'object' || part === null) return void found.set(path, `${typeof part} ${String(part)}`);

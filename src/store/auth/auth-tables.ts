@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import { Role, User } from '../../base/wire/index.js';
 import type { Backend } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';
@@ -20,8 +21,8 @@ const REVISION = Buffer.from('authRevision');
  * Without rows the revision is 1, which an etcd member writes at its first start.
  */
 export class AuthTables {
-  readonly users = new Map<string, User>();
-  readonly roles = new Map<string, Role>();
+  readonly users = new TextMap<User>();
+  readonly roles = new TextMap<Role>();
   enabled = false;
   revision = 1;
   /** Sum of the hashes of all users and roles. */

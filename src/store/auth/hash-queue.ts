@@ -1,3 +1,5 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
+
 /** Maximum number of passwords that wait or are being hashed. Each hash takes about 60 ms. */
 const JOBS_MAX = 64;
 /** Jobs given to the hashing thread at a time. With a second job queued, the thread need not wait for the main thread. */
@@ -33,8 +35,8 @@ interface Flow {
  */
 export class HashQueue {
   readonly #waiting: HashJob[] = [];
-  readonly #users = new Map<string, Flow>();
-  readonly #hosts = new Map<string, Flow>();
+  readonly #users = new TextMap<Flow>();
+  readonly #hosts = new TextMap<Flow>();
   readonly #running = new Set<HashJob>();
   #overflow: HashJob[] = [];
   #isDispatching = false;

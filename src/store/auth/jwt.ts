@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { Clock, TokenSigner } from '../../base/util/interfaces/env.js';
 import type { Login, TokenProvider } from './types.js';
 
@@ -20,7 +21,7 @@ export class JwtTokens implements TokenProvider {
   readonly #signer: TokenSigner;
   readonly #ttlS: number;
   readonly #clock: Pick<Clock, 'wall'>;
-  readonly #verified = new Map<string, Verified>();
+  readonly #verified = new TextMap<Verified>();
 
   constructor(signer: TokenSigner, ttlMs: number, clock: Pick<Clock, 'wall'>) {
     this.#signer = signer;

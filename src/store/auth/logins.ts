@@ -1,4 +1,5 @@
 import { hmacSha256 } from '../../base/util/bytes/sha.js';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { User } from '../../base/wire/index.js';
 import type { AuthTables } from './auth-tables.js';
 import type { AuthRefusal, Login } from './types.js';
@@ -16,7 +17,7 @@ export class Logins {
   readonly #tables: AuthTables;
   readonly #digests = new WeakMap<User, string>();
   /** The auth revision at which a user was added or got its password, for the changes that were applied since the last load. */
-  readonly #changedAt = new Map<string, number>();
+  readonly #changedAt = new TextMap<number>();
   /** Every other user has had its password since this auth revision, or longer. */
   #loadedAt = 1;
 

@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import { PermissionType } from '../../base/wire/index.js';
 import type { AuthTables } from './auth-tables.js';
 import type { FirstKeyFrom, KeyRange } from './key-ranges.js';
@@ -24,7 +25,7 @@ export function isKnownType(permType: number): boolean {
  */
 export class Permissions {
   readonly #tables: AuthTables;
-  readonly #ranges = new Map<string, UserRanges>();
+  readonly #ranges = new TextMap<UserRanges>();
   readonly #skipsUnknownTypes: boolean;
 
   constructor(tables: AuthTables, { unknownType }: { readonly unknownType: 'allows-all' | 'allows-nothing' }) {

@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { Clock, SlowCrypto } from '../../base/util/interfaces/env.js';
 import type { Login, TokenProvider } from './types.js';
 
@@ -19,7 +20,7 @@ interface Holder {
 export class SimpleTokens implements TokenProvider {
   /** Ordered by `until`, rounded down to seconds: using a token moves it to the end. */
   readonly #holders = new Map<string, Holder>();
-  readonly #byUser = new Map<string, Set<string>>();
+  readonly #byUser = new TextMap<Set<string>>();
   readonly #ttlMs: number;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #crypto: Pick<SlowCrypto, 'randomBytes'>;

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import { SortedKeys } from './sorted-keys.js';
 
 /**
@@ -12,7 +13,7 @@ export class Lease {
   remainingTtl: number;
   /** The log index of the grant, or a later index if the lease was loaded from the store. It tells two leases with the same id apart. */
   readonly grantIndex: number;
-  readonly #keys = new Set<string>();
+  readonly #keys = new TextSet();
   /** Total length of the attached keys, in bytes. */
   keyBytes = 0;
   /** The attached keys in order. Only permission checks need the order, so the first check builds this set. */
@@ -39,7 +40,7 @@ export class Lease {
     this.grantIndex = grantIndex;
   }
 
-  get keys(): ReadonlySet<string> {
+  get keys(): TextSet {
     return this.#keys;
   }
 

@@ -1,6 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 import { Heap } from '../../base/util/collections/heap.js';
 import { exponential } from '../../base/util/collections/histogram.js';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { Backend } from '../storage/backend/index.js';
 import { FinalCountdowns, supersedes } from './final-countdowns.js';
 import { Lease } from './lease.js';
@@ -34,7 +35,7 @@ export class Lessor {
   readonly #checkpointMs: number;
   #backend: Backend;
   #leases = new Map<bigint, Lease>();
-  #keys = new Map<string, Lease>();
+  #keys = new TextMap<Lease>();
   /** The total length of all attached keys. The lessor holds them as strings, in addition to their bytes in the index. */
   #keyBytes = 0;
   readonly #heap = new Heap(isDueBefore);
@@ -425,13 +426,13 @@ export class Lessor {
    * @param rows from `readLeases`
    * @param attachments lease of each live key that has one, from the key index
    */
-  reset(backend: Backend, rows: readonly LeaseRow[], attachments: ReadonlyMap<string, bigint>, now: number): void {
+  reset(backend: Backend, rows: readonly LeaseRow[], attachments: Iterable<[string, bigint]>, now: number): void {
     this.#backend = backend;
     this.#heap.clear();
     this.#checkpoints.clear();
     this.#unscheduled = [];
     this.#leases = new Map();
-    this.#keys = new Map();
+    this.#keys = new TextMap();
     this.#keyBytes = 0;
     for (const row of rows)
       this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl, backend.appliedIndex));

@@ -1,3 +1,4 @@
+import { TextSet } from '../../base/util/collections/text-map.js';
 import type { DeleteRangeRequest } from '../../base/wire/index.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
 import { OpKind } from '../../base/wire/txn.js';
@@ -55,7 +56,7 @@ function hasDuplicates(ops: readonly RequestOp[]): boolean {
 
 /** The puts and deletes that can run together with the next operation. It finds a key that is put twice, or put and deleted. */
 class WriteSet {
-  readonly #puts = new Set<string>();
+  readonly #puts = new TextSet();
   readonly #deletes = new IntervalTree<RequestOp>();
   /** The results of `#sizeOf`. Only nested transactions need them. */
   #sizes: Map<readonly RequestOp[], number> | undefined;

@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { Backend } from '../storage/backend/index.js';
@@ -12,7 +13,7 @@ import type { CheckpointSource } from './types.js';
 export interface Loaded {
   readonly space: Keyspace;
   /** The lease of each live key that is attached to a lease. */
-  readonly attachments: Map<string, bigint>;
+  readonly attachments: TextMap<bigint>;
   /** Number of rows that were read. Rows that a checkpoint covers are not read. */
   readonly rows: number;
 }
@@ -30,7 +31,7 @@ export interface LoadOptions {
 /** Index of a snapshot that is built as its rows arrive, so that they need not be read again. */
 export class Preload implements Loaded {
   readonly space: Keyspace;
-  readonly attachments = new Map<string, bigint>();
+  readonly attachments = new TextMap<bigint>();
   rows = 0;
 
   constructor(backend: Backend, valueCacheBytes: number) {
@@ -74,7 +75,7 @@ function readJumps(space: Keyspace): void {
 /** Loads all but the jumps, for which it would have to read single rows. */
 export function loadIndex(backend: Backend, options: LoadOptions, cb: LoadCallback): void {
   const space = options.preload?.space ?? new Keyspace(backend, options.valueCacheBytes);
-  const attachments = new Map<string, bigint>();
+  const attachments = new TextMap<bigint>();
   const loading: Loading = { space, attachments, sliceRows: options.sliceRows };
   const metaKeys = [SCHEDULED_COMPACT, FINISHED_COMPACT];
   backend.getMany(Bucket.meta, metaKeys, (metaErr, [scheduled, finished]) => {
@@ -124,7 +125,7 @@ function readBlocks(checkpoint: CheckpointSource, reader: CheckpointReader, cb: 
 
 interface Loading {
   readonly space: Keyspace;
-  readonly attachments: Map<string, bigint>;
+  readonly attachments: TextMap<bigint>;
   readonly sliceRows: number;
 }
 
@@ -153,7 +154,7 @@ function scanRows({ space, attachments, sliceRows }: Loading, from: number, cb: 
 const END = Buffer.from([0xff]);
 
 /** Adds a row. Rows must come in ascending order of revision. */
-function addRow(space: Keyspace, attachments: Map<string, bigint>, [rowKey, value]: KvRow): void {
+function addRow(space: Keyspace, attachments: TextMap<bigint>, [rowKey, value]: KvRow): void {
   const main = mainOf(rowKey);
   const kv = decodeKeyValue(value);
   if (main > space.currentRev) space.currentRev = main;

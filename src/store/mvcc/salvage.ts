@@ -1,6 +1,8 @@
 /** Separates the intact rows of a damaged store from the damaged rows, and finds out which keys the damaged rows belonged to. */
+
 import { crc32c } from '../../base/util/bytes/crc32c.js';
 import { withoutFlippedBit } from '../../base/util/bytes/flipped-bit.js';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue, encodeKeyValueKeyOnly } from '../../base/wire/key-value.js';
 import { Reader } from '../../base/wire/reader.js';
@@ -53,11 +55,11 @@ const FIRST_ROW = Buffer.from([Bucket.key]);
  * @param checkpoint blocks of the store's index checkpoint, as far as they can be read: it has the key of each revision
  */
 export function salvage(stored: StoredRows, checkpoint: Iterable<Buffer>): Salvage {
-  const lost = new Map<string, Write>();
+  const lost = new TextMap<Write>();
   const lostRows: Salvage['lostRows'][number][] = [];
   const gaps: [number, number][] = [];
   /** Newest intact write of each key. */
-  const newest = new Map<string, Write>();
+  const newest = new TextMap<Write>();
   const totals = { foundRows: 0, rowCount: 0, sizeInUse: EMPTY_BYTES };
   const count = ([key, value]: KvRow): void => {
     totals.rowCount++;

@@ -1,5 +1,6 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
 import { assert } from '../../base/util/assert.js';
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';
@@ -57,7 +58,7 @@ import { WatchHub } from './watch/watch-hub.js';
 import { WriteTxn } from './write-txn.js';
 
 type Applied = DeleteRangeResult | TxnResult | WriteRefusal;
-type Attachments = ReadonlyMap<string, bigint>;
+type Attachments = TextMap<bigint>;
 type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void;
 
 /** During a restart, reading this many bytes takes as long as reading one more row. */
@@ -186,7 +187,7 @@ export class MvccStore {
    */
   attachments(): Attachments {
     const attachments = this.#attachments;
-    this.#attachments = new Map();
+    this.#attachments = new TextMap();
     this.#space.leases = this.#leases;
     return attachments;
   }

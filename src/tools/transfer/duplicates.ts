@@ -1,3 +1,4 @@
+import { TextMap } from '../../base/util/collections/text-map.js';
 import type { Spool } from './spool.js';
 
 /** Number of repeated hashes whose keys are compared in one pass over the spool. */
@@ -10,7 +11,7 @@ export function findDuplicate(spool: Spool): { key: string; firstLine: number; l
   const repeated = hashes.sort().filter((hash, i) => hash === hashes[i + 1]);
   for (let start = 0; start < repeated.length; start += SUSPECTS_MAX) {
     const suspects = new Set(repeated.subarray(start, start + SUSPECTS_MAX));
-    const lines = new Map<string, number>();
+    const lines = new TextMap<number>();
     for (const { key, line } of spool.entries()) {
       if (!suspects.has(hashOf(key))) continue;
       const firstLine = lines.get(key);

@@ -1,4 +1,5 @@
 /** Decides what an undo does with each key. Nothing here writes to the cluster. */
+import { TextSet } from '../../base/util/collections/text-map.js';
 import type { KeyValue } from '../../base/wire/index.js';
 import { isObject } from './objects/stored-object.js';
 import type { Action, Step } from './plan.js';
@@ -82,7 +83,7 @@ async function* pairsInHistory(live: Live, { from, to }: Revisions): AsyncGenera
     throw compacted(`revision ${from + 1}`);
   };
   for await (const events of inBatches(live.history.events(live.parts, { from: from + 1, to, onCompacted }))) {
-    const keys = [...new Set(events.map(({ kv }) => kv.key))];
+    const keys = [...new TextSet(events.map(({ kv }) => kv.key))];
     const [olds, news] = await Promise.all([live.keys.getMany(keys, from), live.keys.getMany(keys, to)]);
     yield* keys.map((key, i) => ({ key, before: olds[i], after: news[i] }));
   }

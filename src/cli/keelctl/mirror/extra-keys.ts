@@ -1,4 +1,5 @@
 import { quote } from '../../../base/go/quote.js';
+import { TextSet } from '../../../base/util/collections/text-map.js';
 import type { KeelClient } from '../../../client/index.js';
 import { errorText } from '../../common/context.js';
 
@@ -25,7 +26,7 @@ export class ExtraKeys {
    */
   async search(start: Buffer, rangeEnd: Buffer, copied: readonly Buffer[]): Promise<void> {
     if (this.#failure !== null) return;
-    const expected = new Set(copied.map((key) => key.toString('latin1')));
+    const expected = new TextSet(copied.map((key) => key.toString('latin1')));
     const options = { rangeEnd, keysOnly: true, limit: PAGE_KEYS, timeoutMs: 0 };
     try {
       for (let from = start; ; ) {

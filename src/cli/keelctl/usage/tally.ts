@@ -1,5 +1,7 @@
 /** Keys are strings with one character for each byte, so they compare as the store orders them. */
 
+import { TextMap } from '../../../base/util/collections/text-map.js';
+
 export interface Usage {
   keys: number;
   /** Of keys and values. */
@@ -38,7 +40,7 @@ const GROUP_BYTES = 200;
 export class Stretch {
   /** First group behind the stretch; null while it reaches to the last key. */
   end: string | null = null;
-  readonly groups = new Map<string, Group>();
+  readonly groups = new TextMap<Group>();
   readonly #bytesMax: number;
   #bytes = 0;
 

@@ -1,3 +1,4 @@
+import type { TextMap } from '../../../base/util/collections/text-map.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CheckpointFacts, LeaseAttachments } from '../types.js';
 import { EntryReader, FIRST, HAS_LEASE, HAS_OLDER, HAS_SUB, SUPERSEDED, TOMBSTONE } from './checkpoint-entry.js';
@@ -156,14 +157,14 @@ export class CheckpointWalk implements CheckpointFacts {
 /** Fills an empty index from the blocks of a walk, in their order. */
 export class CheckpointReader {
   readonly #space: Keyspace;
-  readonly #attachments: Map<string, bigint>;
+  readonly #attachments: TextMap<bigint>;
   /** Keys whose newest revision must follow in a row that is read later. */
   readonly #superseded: string[] = [];
   readonly #revision: number;
   /** Whether the index has tombstones below its last compaction, whose rows were kept for a restart. */
   keptDeletions = false;
 
-  constructor(space: Keyspace, attachments: Map<string, bigint>, revision: number) {
+  constructor(space: Keyspace, attachments: TextMap<bigint>, revision: number) {
     this.#space = space;
     this.#attachments = attachments;
     this.#revision = revision;

@@ -1,4 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Slices } from '../slices.js';
@@ -35,7 +36,7 @@ interface Walk {
 export class Plans {
   #options: PlansOptions;
   readonly #onFreed: () => void;
-  readonly #byRange = new Map<string, Set<EventPlan>>();
+  readonly #byRange = new TextMap<Set<EventPlan>>();
   /** Plans of each watcher, for consecutive revisions from its position on. */
   readonly #byWatcher = new Map<Watcher, EventPlan[]>();
   #bytes = 0;

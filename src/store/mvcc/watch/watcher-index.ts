@@ -1,9 +1,10 @@
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import { IntervalTree } from './interval-tree.js';
 import type { Watcher } from './watcher.js';
 
 /** Finds watchers by key. Watchers of a single key are in a Map, and watchers of a range in an interval tree. */
 export class WatcherIndex<T extends Pick<Watcher, 'key' | 'end'> = Watcher> {
-  readonly #keys = new Map<string, Set<T>>();
+  readonly #keys = new TextMap<Set<T>>();
   readonly #ranges = new IntervalTree<T>();
   #size = 0;
 

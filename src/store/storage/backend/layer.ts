@@ -1,3 +1,4 @@
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import type { KvBatch } from '../../../base/util/interfaces/env.js';
 import { BUCKET_MAX } from './bucket.js';
 import { RowWriter } from './row.js';
@@ -40,7 +41,7 @@ export class Layer {
    */
   set(bucket: number, key: Buffer, value: Buffer | null, crc: number): void {
     let b = this.#buckets[bucket];
-    if (b === undefined) b = this.#buckets[bucket] = { run: new Run(), rest: new Map(), sorted: null };
+    if (b === undefined) b = this.#buckets[bucket] = { run: new Run(), rest: new TextMap(), sorted: null };
     const { run, rest } = b;
     const valueBytes = value === null ? 0 : value.length;
     if (run.count === 0 || run.compare(run.count - 1, key) < 0) {
@@ -115,7 +116,7 @@ interface RestRow extends LayerRow {
 interface BucketRows {
   readonly run: Run;
   /** Rows that arrived out of order. None of them is also in `run`. */
-  readonly rest: Map<string, RestRow>;
+  readonly rest: TextMap<RestRow>;
   /** `rest` sorted by key; null until a scan needs it. */
   sorted: RestRow[] | null;
 }

@@ -1,5 +1,6 @@
 import { assert, assertSafe } from '../../../base/util/assert.js';
 import type { Histogram } from '../../../base/util/collections/histogram.js';
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import type { Disk, Env, KvSnapshot, KvStore, Timers, Unpin } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
@@ -280,7 +281,7 @@ export class StoredBackend implements Backend {
   }
 
   view(bucket: Bucket): BackendView {
-    const rows = new Map(this.#overlay.range(bucket, FIRST_KEY, PAST_KEYS).map(({ id, value }) => [id, value]));
+    const rows = new TextMap(this.#overlay.range(bucket, FIRST_KEY, PAST_KEYS).map(({ id, value }) => [id, value]));
     const overlay = { find: (_: number, key: Buffer) => rows.get(key.toString('latin1')) };
     const snapshot = this.#snapshot();
     return { getMany: (_, keys, cb) => this.#getMany(overlay, snapshot, bucket, keys, cb), close: snapshot.close };

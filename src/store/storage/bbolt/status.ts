@@ -1,4 +1,5 @@
 import { crc32c } from '../../../base/util/bytes/crc32c.js';
+import { TextSet } from '../../../base/util/collections/text-map.js';
 import { decodeKeyValue } from '../../../base/wire/key-value.js';
 import { BboltError } from './errors.js';
 import type { BboltReader } from './reader.js';
@@ -23,7 +24,7 @@ export interface FileStatus {
  * @throws BboltError
  */
 export function fileStatus(reader: BboltReader): FileStatus {
-  const live = new Set<string>();
+  const live = new TextSet();
   const { revision, version } = checkFile(reader, (_bucket, _key, _value, kv) => {
     if (kv === null) return;
     if (kv.version > 0) live.add(kv.key);

@@ -1,4 +1,5 @@
 import { LevelStores } from '../../../base/env/disk/level-store.js';
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import type { KvRow, KvStore } from '../../../base/util/interfaces/env.js';
 import { done } from '../../offline/env.js';
 
@@ -11,7 +12,7 @@ const PAGE_ROWS = 200;
 export class SortedStore {
   readonly #store: KvStore;
   /** The changes since the last flush. */
-  readonly #pending = new Map<string, Buffer | null>();
+  readonly #pending = new TextMap<Buffer | null>();
   #batchBytes = 0;
 
   private constructor(store: KvStore) {

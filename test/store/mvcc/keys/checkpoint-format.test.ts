@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { TextMap } from '../../../../src/base/util/collections/text-map.js';
 import type { LeaseAttachments } from '../../../../src/store/mvcc/index.js';
 import { CheckpointReader, CheckpointWalk } from '../../../../src/store/mvcc/keys/checkpoint.js';
 import { EntryReader } from '../../../../src/store/mvcc/keys/checkpoint-entry.js';
@@ -24,7 +25,7 @@ function written(writes: readonly Write[]): Keyspace {
 }
 
 function read(hex: string, finishedCompactRev = -1) {
-  const [space, attachments] = [spaceOf(), new Map<string, bigint>()];
+  const [space, attachments] = [spaceOf(), new TextMap<bigint>()];
   space.finishedCompactRev = finishedCompactRev;
   const reader = new CheckpointReader(space, attachments, 100);
   reader.add(bytesOf(hex));

@@ -1,3 +1,4 @@
+import { TextMap } from '../../../../src/base/util/collections/text-map.js';
 import { CheckpointReader, CheckpointWalk } from '../../../../src/store/mvcc/keys/checkpoint.js';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.js';
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
@@ -25,7 +26,7 @@ export function restarted(space: Keyspace, revision = 2 ** 40): Keyspace {
   space.currentRev = revision;
   const copy = spaceOf();
   copy.currentRev = revision;
-  const reader = new CheckpointReader(copy, new Map(), revision);
+  const reader = new CheckpointReader(copy, new TextMap(), revision);
   for (const block of blocksOf(new CheckpointWalk(space, null, () => {}))) reader.add(block);
   return copy;
 }
