@@ -187,8 +187,8 @@ export class KeyIndex {
     let position = from(this.#leafAt(index).search(key));
     for (; index < this.#leaves.length; index++, position = 0) {
       const leaf = this.#leafAt(index);
-      const stop = stopOf(leaf, end);
-      for (; position < stop; position++)
+      const stop = this.#stopIn(index, leaf, end);
+      for (; position < stop && leaf.live > 0; position++)
         if (leaf.version(position) !== 0) found.push(this.#entry(leaf, position, leaf.key(position)));
       if (stop < leaf.count || found.length >= max) break;
     }
@@ -215,7 +215,7 @@ export class KeyIndex {
       if (left <= 0) return bound;
       if ((this.#leaves[index] as Leaf | PackedLeaf).mainMax < main) continue;
       const leaf = this.#leafAt(index);
-      const stop = stopOf(leaf, end);
+      const stop = this.#stopIn(index, leaf, end);
       for (let position = index === first ? from(leaf.search(key)) : 0; position < stop; position++, left--) {
         if (leaf.main(position) >= main && !visit(leaf, position)) return leaf.key(position);
       }
@@ -275,7 +275,7 @@ export class KeyIndex {
         continue;
       }
       const leaf = this.#leafAt(index);
-      for (let position = from(leaf.search(key)), stop = stopOf(leaf, end); position < stop; position++) {
+      for (let position = from(leaf.search(key)), stop = this.#stopIn(index, leaf, end); position < stop; position++) {
         if (leaf.version(position) === 0) continue;
         sum.count++;
         sum.bytes += leaf.keyLength(position);
@@ -366,8 +366,8 @@ export class KeyIndex {
     let left = budget;
     for (; index < this.#leaves.length; index++, position = 0) {
       const next = this.#leaves[index] as Leaf | PackedLeaf;
-      // Beyond the limit, a whole leaf without newer changes is only counted.
-      const isCountEnough = hits.length >= limit && whole >= next.mainMax;
+      // A whole leaf without newer changes is only counted if it is beyond the limit, or if all its keys are deleted.
+      const isCountEnough = (hits.length >= limit || next.live === 0) && whole >= next.mainMax;
       const isPackedAndInRange = next instanceof PackedLeaf && (end === '' || next.last < end);
       if (isCountEnough && isPackedAndInRange && left > 0) {
         hits.count += next.live;
@@ -377,7 +377,7 @@ export class KeyIndex {
       const leaf = this.#leafAt(index);
       const { count } = leaf;
       if (left <= 0 && position < count) return leaf.key(position);
-      const stop = stopOf(leaf, end);
+      const stop = this.#stopIn(index, leaf, end);
       const isInRange = position === 0 && stop === count;
       if (isCountEnough && isInRange) {
         hits.count += leaf.live;
@@ -389,6 +389,12 @@ export class KeyIndex {
       if (stop < count) return undefined;
     }
     return undefined;
+  }
+
+  /** Position after the last key of a leaf that is below `end`. The next bound mostly spares a search in the leaf's own memory. */
+  #stopIn(index: number, leaf: Leaf, end: string): number {
+    const high = this.#bounds[index + 1];
+    return end === '' || (high !== undefined && high <= end) ? leaf.count : from(leaf.search(end));
   }
 
   #gather(
@@ -481,9 +487,4 @@ export class KeyIndex {
 /** Turns the result of `search` into the first position that is not below the key. */
 function from(found: number): number {
   return found < 0 ? ~found : found;
-}
-
-/** Position after the last key of a leaf that is below `end`. */
-function stopOf(leaf: Leaf, end: string): number {
-  return end === '' || leaf.count === 0 ? leaf.count : from(leaf.search(end));
 }

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { KeyEntry } from '../../../../src/store/mvcc/keys/key-entry.js';
 import { KeyIndex } from '../../../../src/store/mvcc/keys/key-index.js';
-import type { Leaf } from '../../../../src/store/mvcc/keys/leaf.js';
+import { Leaf } from '../../../../src/store/mvcc/keys/leaf.js';
 import { check } from '../../../support/vitest/fc.js';
 
 describe('a key entry', () => {
@@ -117,4 +117,18 @@ describe('the key index', () => {
     expect(() => index.put('a', 5, 1, 2, 5, 0)).toThrow(/goes back/);
     expect(() => index.put('a', 4, 9, 2, 5, 0)).toThrow(/goes back/);
   });
+});
+
+it('a range neither searches the leaves that it covers, nor reads those whose keys are all deleted', () => {
+  const index = new KeyIndex();
+  const count = 20_000;
+  for (let i = 0; i < count; i++) index.put(`k${count + i}`, 2, i, 1, 2, 10);
+  for (let i = 0; i < count - 1; i++) index.put(`k${count + i}`, 3, i, 0, 0, 10);
+  const [searches, reads] = [vi.spyOn(Leaf.prototype, 'search'), vi.spyOn(Leaf.prototype, 'version')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(index.entries('k', 'l').map(({ key }) => key)).toEqual(['k39999']);
+  expect(index.range('k', 'l', 3, 1)).toMatchObject({ count: 1, subs: [count - 1] });
+  expect(searches.mock.calls.length).toBeLessThan(10);
+  expect(reads.mock.calls.length).toBeLessThan(1000);
+  expect(index.count('k', 'l', 2)).toBe(count);
 });
