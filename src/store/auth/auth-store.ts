@@ -164,12 +164,6 @@ export class AuthStore {
     if (this.enabled && name === ROOT) return 'invalid-management';
     if (!this.#tables.roles.has(name)) return 'role-not-found';
     this.#tables.deleteRole(name);
-    // Sort the names: the running hash depends on the order of writes, and the map's order depends on whether this member was restarted.
-    for (const userName of sortNames(this.#tables.users.keys())) {
-      const user = this.#tables.users.get(userName) as User;
-      if (!user.roles.includes(name)) continue;
-      this.#tables.putUser({ ...user, roles: user.roles.filter((held) => held !== name) });
-    }
     this.#changed();
     return null;
   }

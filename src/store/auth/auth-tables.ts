@@ -1,4 +1,4 @@
-import { TextMap } from '../../base/util/collections/text-map.js';
+import { TextMap, TextSet } from '../../base/util/collections/text-map.js';
 import { Role, User } from '../../base/wire/index.js';
 import type { Backend } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';
@@ -27,6 +27,8 @@ export class AuthTables {
   revision = 1;
   /** Sum of the hashes of all users and roles. */
   hash = 0;
+  /** Names of the users who have each role. */
+  readonly #holders = new TextMap<TextSet>();
   #backend: Backend;
 
   constructor(backend: Backend) {
@@ -42,9 +44,10 @@ export class AuthTables {
       if (key.equals(REVISION) && value.length === 8) this.revision = Math.max(1, Number(value.readBigUInt64BE()));
     }
     this.users.clear();
+    this.#holders.clear();
     for (const row of rows.users) {
       const user = User.decode(row);
-      this.users.set(user.name, user);
+      this.#setUser(user.name, user);
     }
     this.roles.clear();
     for (const row of rows.roles) {
@@ -58,14 +61,21 @@ export class AuthTables {
 
   putUser(user: User): void {
     this.hash += userHash(user) - userHash(this.users.get(user.name));
-    this.users.set(user.name, user);
+    this.#setUser(user.name, user);
     this.#backend.put(Bucket.authUsers, Buffer.from(user.name), User.encode(user));
   }
 
   deleteUser(name: string): void {
     this.hash -= userHash(this.users.get(name));
-    this.users.delete(name);
+    this.#setUser(name, undefined);
     this.#backend.del(Bucket.authUsers, Buffer.from(name));
+  }
+
+  #setUser(name: string, user: User | undefined): void {
+    for (const role of this.users.get(name)?.roles ?? []) this.#holders.get(role)?.delete(name);
+    if (user === undefined) return void this.users.delete(name);
+    this.users.set(name, user);
+    for (const role of user.roles) this.#holders.set(role, (this.#holders.get(role) ?? new TextSet()).add(name));
   }
 
   putRole(role: Role): void {
@@ -74,10 +84,17 @@ export class AuthTables {
     this.#backend.put(Bucket.authRoles, Buffer.from(role.name), Role.encode(role));
   }
 
+  /** Deletes a role, and takes it from its users. */
   deleteRole(name: string): void {
     this.hash -= roleHash(this.roles.get(name));
     this.roles.delete(name);
     this.#backend.del(Bucket.authRoles, Buffer.from(name));
+    // Sort the names: the running hash depends on the order of writes, and the set's order depends on whether this member was restarted.
+    for (const holder of sortNames(this.#holders.get(name) ?? [])) {
+      const user = this.users.get(holder) as User;
+      this.putUser({ ...user, roles: user.roles.filter((held) => held !== name) });
+    }
+    this.#holders.delete(name);
   }
 
   setEnabled(enabled: boolean): void {

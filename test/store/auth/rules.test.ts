@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { TextMap } from '../../../src/base/util/collections/text-map.js';
 import type { Permission } from '../../../src/base/wire/index.js';
 import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '../../../src/base/wire/index.js';
 import { AuthStore, LoginLimiter, SimpleTokens } from '../../../src/store/auth/index.js';
@@ -261,4 +262,19 @@ it('LoginLimiter keeps no long names in memory, and still tells them apart', () 
   set.mockRestore();
   expect(Math.max(...kept)).toBeLessThan(100);
   expect([limiter.wait(`${long}1`, 0), limiter.wait(`${long}2`, 0)]).toEqual([250, 0]);
+});
+
+it('the deletion of a role looks only at the users who have it', () => {
+  const store = makeStore();
+  for (let i = 0; i < 1000; i++) store.userAdd(AuthUserAddRequest.make({ name: `u${i}`, hashedPassword: HASH }));
+  for (const name of ['u1', 'u2', 'u3']) store.userGrantRole(name, 'r');
+  store.userRevokeRole('u1', 'r');
+  store.userDelete('u2');
+  const lookups = vi.spyOn(TextMap.prototype, 'get');
+  const walks = (['keys', 'values', Symbol.iterator] as const).map((name) => vi.spyOn(TextMap.prototype, name));
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(store.roleDelete('r')).toBe(null);
+  expect(lookups.mock.calls.length).toBeLessThan(20);
+  expect(walks.flatMap(({ mock }) => mock.contexts).filter((map) => (map as TextMap<unknown>).size > 20)).toEqual([]);
+  expect(['u', 'u1', 'u3'].map((name) => store.user(name)?.roles)).toEqual([[], [], []]);
 });
