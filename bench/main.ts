@@ -12,6 +12,7 @@ import { measureClients } from './client.js';
 import { connectionStage } from './connections.js';
 import { mainTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStage } from './full.js';
+import { measureGrowth } from './growth/measure.js';
 import { kubeStage } from './kube.js';
 import { kubernetesStages } from './kubernetes.js';
 import { largeStages } from './large.js';
@@ -59,16 +60,19 @@ async function main(): Promise<number> {
   if (comparesClients) console.log(`${await measureClients(options)}\n`);
   const comparesValues = groups.has('values') && !isTable && !match;
   if (comparesValues) console.log(`${await measureValues(options)}\n`);
+  const growths = groups.has('growth') && !isTable ? await measureGrowth(options) : [];
+  const hasFailed = growths.includes('failed');
   const stages = chosenStages(options);
   if (stages.length === 0) {
-    if (comparesClients || comparesValues) return 0;
+    if (comparesClients || comparesValues || growths.length > 0) return hasFailed ? 1 : 0;
     console.error('bench: no round matches');
     return 2;
   }
   const report = await measure(stages, options);
   console.log(table(report, labelsOf(options)));
   if (options.writeDocs) console.log(`\n${mainTable(readDocs().rounds)}`);
-  return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
+  const runs = report.rounds.flatMap((round) => Object.values(round.runs).flat());
+  return hasFailed || runs.some((run) => run.failed > 0) ? 1 : 0;
 }
 
 /** Completes the options by what `npm run tools` has installed. @returns why the run is impossible */

@@ -28,6 +28,7 @@ export const GROUPS = [
   'kube',
   'client',
   'values',
+  'growth',
 ] as const;
 
 export type Group = (typeof GROUPS)[number];
