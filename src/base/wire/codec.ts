@@ -1,5 +1,5 @@
 import type { Known } from './reader.js';
-import { EMPTY, Reader } from './reader.js';
+import { EMPTY, NO_TXN_LIMITS, Reader } from './reader.js';
 import type { Writer } from './writer.js';
 import { scratch } from './writer.js';
 
@@ -431,13 +431,9 @@ function goName(proto: string): string {
   return first.replace(/_([a-z])/g, (_, c: string) => c.toUpperCase());
 }
 
-/**
- * Decodes a client's request, which every release of etcd must be able to read in the log.
- * @param txnOpsMax a transaction beyond this limit is decoded only as far as is needed to reject it
- * @throws WireError
- */
-export function decodeRequest<T>(codec: Codec<T>, buf: Buffer, txnOpsMax = Number.POSITIVE_INFINITY): T {
+/** Decodes a client's request, which every release of etcd must be able to read in the log. @throws WireError, TxnTooLarge */
+export function decodeRequest<T>(codec: Codec<T>, buf: Buffer, txnLimits = NO_TXN_LIMITS): T {
   const reader = new Reader(buf, 0, buf.length, true);
-  reader.txnOpsMax = txnOpsMax;
+  reader.txnLimits = txnLimits;
   return codec.read(reader);
 }

@@ -23,6 +23,16 @@ export interface Known {
  */
 export const DEPTH_MAX = 500;
 
+/** Bounds the objects that a client's transaction is decoded into. One of them can take fifty times the memory of its bytes. */
+export interface TxnLimits {
+  /** A longer list keeps just enough items to be rejected by the check of this limit. */
+  readonly maxTxnOps: number;
+  /** Compares and operations at all depths together. Decoding stops with a TxnTooLarge beyond them. */
+  readonly maxTxnItems: number;
+}
+
+export const NO_TXN_LIMITS: TxnLimits = { maxTxnOps: Number.POSITIVE_INFINITY, maxTxnItems: Number.POSITIVE_INFINITY };
+
 const word = new DataView(new ArrayBuffer(8));
 
 /**
@@ -35,8 +45,9 @@ export class Reader {
   buf: Buffer;
   pos: number;
   end: number;
-  /** The limit that a transaction is going to be checked against. See `readTxnRequest`. */
-  txnOpsMax = Number.POSITIVE_INFINITY;
+  txnLimits = NO_TXN_LIMITS;
+  /** Compares and operations that were kept so far, at all depths. */
+  txnItems = 0;
   /** Last varint, as two unsigned 32-bit halves. */
   #lo = 0;
   #hi = 0;

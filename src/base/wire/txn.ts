@@ -1,6 +1,6 @@
 import type { Codec } from './codec.js';
 import { bool, defineByHand, list, message, oneof } from './codec.js';
-import { Compare, makeCompare, readCompare, writeCompare } from './compare.js';
+import { Compare, readCompare, writeCompare } from './compare.js';
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -22,6 +22,7 @@ import {
 } from './range.js';
 import { Reader } from './reader.js';
 import { ResponseHeader, readHeaderField, writeHeaderField } from './response-header.js';
+import { TxnTooLarge } from './wire-error.js';
 import type { Writer } from './writer.js';
 import { scratch } from './writer.js';
 
@@ -73,7 +74,7 @@ export const TxnRequest: Codec<TxnRequest> = defineByHand<TxnRequest>(
   { make: makeTxnRequest, read: readTxnRequest, write: writeTxnRequest },
 );
 
-export function readRequestOp(r: Reader, opsMax = r.txnOpsMax): RequestOp {
+export function readRequestOp(r: Reader, opsMax = r.txnLimits.maxTxnOps): RequestOp {
   let kind = 0;
   let request: RequestOp['request'] = null;
   while (r.pos < r.end) {
@@ -114,15 +115,8 @@ export function writeRequestOp(w: Writer, m: RequestOp): void {
   w.close(m.kind * 8 + 2, mark);
 }
 
-/** An empty item takes two bytes of a request, and would take up to fifty times as much memory as an object of its own. */
-const EMPTY_COMPARE = Object.freeze(makeCompare());
-const EMPTY_OP = Object.freeze(makeRequestOp(OpKind.NONE, null));
-
-/**
- * @param opsMax each list keeps at most one item more than this, which is enough for the transaction to be rejected. The limit of a
- * nested transaction is lower by the length of its parent's lists
- */
-export function readTxnRequest(r: Reader, opsMax = r.txnOpsMax): TxnRequest {
+/** @param opsMax the limit on each list. That of a nested transaction is lower by at least the length of the list that it is in */
+export function readTxnRequest(r: Reader, opsMax = r.txnLimits.maxTxnOps): TxnRequest {
   const m = makeTxnRequest();
   while (r.pos < r.end) {
     const tag = r.tag();
@@ -131,14 +125,11 @@ export function readTxnRequest(r: Reader, opsMax = r.txnOpsMax): TxnRequest {
       continue;
     }
     const outer = r.enter();
-    const isEmpty = r.pos === r.end;
-    if (tag === 10) {
-      const compare = isEmpty ? EMPTY_COMPARE : readCompare(r);
-      if (m.compare.length <= opsMax) m.compare.push(compare);
-    } else {
-      const ops = tag === 18 ? m.success : m.failure;
-      const op = isEmpty ? EMPTY_OP : readRequestOp(r, opsMax - ops.length - 1);
-      if (ops.length <= opsMax) ops.push(op);
+    const items: unknown[] = tag === 10 ? m.compare : tag === 18 ? m.success : m.failure;
+    const item = tag === 10 ? readCompare(r) : readRequestOp(r, opsMax - items.length - 1);
+    if (items.length <= opsMax) {
+      if (++r.txnItems > r.txnLimits.maxTxnItems) throw new TxnTooLarge();
+      items.push(item);
     }
     r.leave(outer);
   }

@@ -12,3 +12,6 @@ export const NEGATIVE_LENGTH = 'proto: negative length found during unmarshaling
 export const UNEXPECTED_END_GROUP = 'proto: unexpected end of group';
 export const RECURSION = 'proto: exceeded maximum recursion depth';
 export const INVALID_UTF8 = 'string field contains invalid UTF-8';
+
+/** A transaction has more than `TxnLimits.maxTxnItems`. */
+export class TxnTooLarge extends Error {}

@@ -172,6 +172,10 @@ export const CHECK_STATUS: Readonly<Record<CheckRefusal, Status>> = {
 
 /** Errors that do not come from a member. */
 export const RPC_STATUS = {
+  txnTooLarge: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message: "keel: the transaction does not fit the member's memory budget: nest fewer operations in it",
+  },
   invalidClientApiVersion: etcd(Code.INVALID_ARGUMENT, 'invalid client api version'),
   watchCanceled: etcd(Code.CANCELLED, 'watch canceled'),
   /** After exactly this text, Go's client repeats even a write (`isSafeRetryMutableRPC` in etcd's client/v3/retry.go). */

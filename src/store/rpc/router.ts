@@ -4,7 +4,16 @@ import { CallTable } from '../../base/util/collections/call-table.js';
 import type { Env, Timers, Tracer } from '../../base/util/interfaces/env.js';
 import { nullLogger } from '../../base/util/interfaces/log.js';
 import type { Rpc } from '../../base/wire/index.js';
-import { decodeRequest, Health, KV, TOP_LIMIT_MAX, TopMember, TopResponse, WireError } from '../../base/wire/index.js';
+import {
+  decodeRequest,
+  Health,
+  KV,
+  TOP_LIMIT_MAX,
+  TopMember,
+  TopResponse,
+  TxnTooLarge,
+  WireError,
+} from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { ResponseEnv, StreamCall, UnaryCall } from './call.js';
 import type { Status } from './errors.js';
@@ -178,7 +187,7 @@ export class Router implements StreamContext {
       this.#startSpan(route.rpc, call);
       call.identity = this.#member.guard.identityOf(call);
       call.meter = new CallMeter(this.#traffic, route.rpc, call);
-      const request = decodeRequest(route.rpc.request, call.request, this.#member.limits.maxTxnOps) as never;
+      const request = decodeRequest(route.rpc.request, call.request, this.#member.limits) as never;
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
       const { learner } = route;
@@ -212,6 +221,7 @@ export class Router implements StreamContext {
   }
 
   #refuseFor(err: Error, call: UnaryCall): void {
+    if (err instanceof TxnTooLarge) return call.refuse(RPC_STATUS.txnTooLarge);
     call.refuse(err instanceof WireError ? undecodable(err.message) : this.failed(err, call.remote));
   }
 

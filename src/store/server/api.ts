@@ -1,4 +1,5 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
+import type { TxnLimits } from '../../base/wire/index.js';
 import type { Login } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
@@ -242,9 +243,8 @@ export interface VersionInfo {
   readonly storage: string;
 }
 
-export interface MemberLimits {
+export interface MemberLimits extends TxnLimits {
   readonly maxRequestBytes: number;
-  readonly maxTxnOps: number;
   /** ms */
   readonly requestTimeoutMs: number;
   /** ms */

@@ -7,12 +7,15 @@ let cluster: Cluster;
 
 // The member exits if a body ever takes more heap than this.
 beforeEach(async () => {
-  cluster = await Cluster.start({ size: 1, nodeArgs: ['--max-old-space-size=64'] });
+  cluster = await Cluster.start({ size: 1, flags: ['--memory-budget=256MiB'], nodeArgs: ['--max-old-space-size=64'] });
 });
 afterEach(() => cluster.dispose());
 
 const list = (count: number, item: string): string => `[${Array(count).fill(item)}]`;
-const nested = (lists: string): string => `{"request_txn":{${lists}}}`;
+/** Nests transactions, with one list of each width on the way to a leaf. */
+const tree = (widths: number[], leaf: string): string =>
+  widths.reduceRight((inner, width) => `{"success":${list(width, `{"request_txn":${inner}}`)}}`, `{${leaf}}`);
+const NO_ROOM = "the transaction does not fit the member's memory budget";
 const TOO_MANY = 'etcdserver: too many operations in txn request';
 
 test.for<[string, () => string, number, string]>([
@@ -23,26 +26,16 @@ test.for<[string, () => string, number, string]>([
     'grpc: received message larger than max (5200000 vs. 2097152)',
   ],
   ['a million compares', () => `{"compare":${list(1_000_000, '{}')}}`, 400, TOO_MANY],
-  [
-    'a million compares in nested transactions',
-    () => `{"success":${list(100, nested(`"success":${list(100, nested(`"compare":${list(100, '{}')}`))}`))}}`,
-    400,
-    TOO_MANY,
-  ],
-  [
-    'a million compares without a key, in lists within the limit',
-    () =>
-      `{"success":${list(25, nested(`"success":${list(25, nested(`"success":${list(30, nested(`"compare":${list(48, '{}')}`))}`))}`))}}`,
-    400,
-    'etcdserver: key is not provided',
-  ],
+  ['a million compares in nested transactions', () => tree([100, 100], `"compare":${list(100, '{}')}`), 429, NO_ROOM],
+  ['375,000 nested transactions, in lists within the limit', () => tree([25, 25, 12, 49], ''), 429, NO_ROOM],
+  ['as many nested transactions as fit', () => tree([25, 25, 78], ''), 200, '"succeeded":true'],
   ['millions of escapes', () => `{"unknown":"${'a\\n'.repeat(2_600_000)}"}`, 200, '"succeeded":true'],
   ['millions of lines before an error', () => `{${'\n'.repeat(7_800_000)}"success":1}`, 400, '(line 7800001:11)'],
   ['a long line before an error', () => `{"a":"${'é'.repeat(3_900_000)}","success":1}`, 400, '(line 1:3900019)'],
   ['a long invalid value', () => `{"compare":[{"key":"${'<'.repeat(7_800_000)}"}]}`, 400, 'invalid value for bytes'],
-])('a member with a heap of 64 MiB responds briefly to a JSON body with %s', async ([, body, status, text]) => {
+])('a member with a heap of 64 MiB responds to a JSON body with %s', async ([, body, status, text]) => {
   const response = await fetch(`http://${cluster.first.endpoint}/v3/kv/txn`, { method: 'POST', body: body() });
   const received = await response.text();
-  expect(received.length).toBeLessThan(10_000);
+  if (!response.ok) expect(received.length).toBeLessThan(10_000);
   expect([response.status, received]).toEqual([status, expect.stringContaining(text)]);
 });

@@ -164,7 +164,7 @@ it('a transaction that is decoded under the limit on operations is whole, or is 
   checkProperty(
     fc.property(anyTxn(2), fc.nat(12), (request, opsMax) => {
       const bytes = TxnRequest.encode(request);
-      const decoded = decodeRequest(TxnRequest, bytes, opsMax);
+      const decoded = decodeRequest(TxnRequest, bytes, { maxTxnOps: opsMax, maxTxnItems: Infinity });
       const refusal = checkTxn(request, opsMax);
       expect(checkTxn(decoded, opsMax)).toBe(refusal);
       if (refusal === null) expect(TxnRequest.encode(decoded)).toEqual(bytes);

@@ -57,7 +57,14 @@ import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
 import type { ReadRequests } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
-import { alwaysFittingBytes, deleteBytes, leaseEndBytes, txnBytes, txnLeaseEndBytes } from '../requests/write-size.js';
+import {
+  alwaysFittingBytes,
+  deleteBytes,
+  leaseEndBytes,
+  txnBytes,
+  txnItemsMax,
+  txnLeaseEndBytes,
+} from '../requests/write-size.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -137,6 +144,9 @@ export class Member implements MemberApi, MemberEvents {
     this.limits = {
       maxRequestBytes: config.maxRequestBytes,
       maxTxnOps: config.maxTxnOps,
+      get maxTxnItems() {
+        return txnItemsMax(config.maxTxnOps, services.counting.memory.pools);
+      },
       requestTimeoutMs: requestTimeoutMs(config),
       electionTimeoutMs: config.electionMs,
     };

@@ -2,6 +2,7 @@
  * Estimates the memory of rows that a request writes but does not contain, such as the tombstones of a range deletion. Such a request is
  * tiny in the log. But an entry is flushed only once it is fully applied, so every member must hold all its rows in memory.
  */
+import type { Pools } from '../../../base/memory/index.js';
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
 import { OpKind } from '../../../base/wire/index.js';
 
@@ -35,6 +36,14 @@ const VALUE_COPIES = 5;
  */
 export function alwaysFittingBytes(maxRequestBytes: number): number {
   return 2 * VALUE_COPIES * maxRequestBytes;
+}
+
+/** Memory of a compare or an operation on its way through a member: as a request, in the apply, and in the response. */
+const TXN_ITEM_BYTES = 1024;
+
+/** Compares and operations that fit into one transaction. Without nesting, only --max-txn-ops ever rejects a transaction. */
+export function txnItemsMax(maxTxnOps: number, { burst }: Pools): number {
+  return Math.max(3 * (maxTxnOps + 1), burst / TXN_ITEM_BYTES);
 }
 
 function tombstoneBytes({ count, bytes }: KeysSize): number {
