@@ -113,18 +113,13 @@ export const STORE: readonly Growth[] = [
     await watch.events(n);
   }),
   onKeys('one delete and a compaction', (s) => s.ask(KV.DeleteRange, s.all).then(() => compact(s))),
-  {
-    name: 'keys: a queue, whose first key is read and deleted',
-    size: 2 * CALLS,
-    async prepare(s, n) {
-      await s.fill(n);
-      const take = async () => {
-        const { kvs } = await s.ask(KV.Range, { ...s.all, limit: 1 });
-        await s.ask(KV.DeleteRange, { key: kvs[0]!.key });
-      };
-      return () => times(n, take, 1);
-    },
-  },
+  onKeys('a queue, whose first 100 are read and deleted', (s, n) => {
+    const take = async () => {
+      const { kvs } = await s.ask(KV.Range, { ...s.all, limit: 100 });
+      await s.ask(KV.DeleteRange, { key: s.prefix, rangeEnd: `${kvs.at(-1)!.key}\0` });
+    };
+    return times(n / 100, take, 1);
+  }),
   onKeys('HashKV', (s) => s.ask(Maintenance.HashKV, {})),
   onKeys('a snapshot', (s) => s.client.send(Maintenance.Snapshot, Buffer.alloc(0))),
   onKeys('a defragmentation', (s) => s.ask(Maintenance.Defragment, {})),
