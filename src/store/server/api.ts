@@ -1,5 +1,6 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { TxnLimits } from '../../base/wire/index.js';
+import type { QuotaRule, QuotaUse } from '../../base/store/quota-rules.js';
 import type { Login } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
@@ -100,6 +101,7 @@ export interface MemberApi {
   readonly guard: AuthGuard;
   readonly auth: AuthApi;
   readonly traffic: TrafficApi;
+  readonly quotas: PrefixQuotasApi;
   /** Called when a lease has ended, unless a call to this member has revoked it. Set by the owner of the audit log. */
   onLeaseEnded: ((id: bigint, result: LeaseEnd) => void) | null;
   /** Called when the member learns that its state differs. Set by the owner of the clients' streams. */
@@ -122,6 +124,16 @@ export interface TrafficApi {
   /** Executes an encoded LimitRequest at this member, and returns an encoded TopMember. Set by the router. */
   limit: (request: Buffer) => Buffer;
   limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void;
+}
+
+/** The quotas of prefixes that this member enforces. They are not replicated state, so no apply depends on them. */
+export interface PrefixQuotasApi {
+  /** Replaces all rules. Their patterns must be valid and distinct. */
+  setRules(rules: readonly QuotaRule[]): void;
+  /** Lists each prefix that a rule matches, in one turn. Tenants choose how many these are, so a call of a client uses `fullest`. */
+  uses(): QuotaUse[];
+  /** Finds the `max` prefixes that are nearest to their quotas, over several turns. `count` is the number of all prefixes. */
+  fullest(max: number, cb: (uses: QuotaUse[], count: number) => void): void;
 }
 
 export interface MemberTraffic {
