@@ -24,6 +24,7 @@ const MEANINGS = {
   ERR_NOT_LOCKED: '`guard` was called on a Mutex that is not locked.',
   ERR_OUT_OF_RANGE: 'A number in the request is outside the range that the server accepts.',
   ERR_PERMISSION_DENIED: 'The user lacks the permission for this request.',
+  ERR_QUOTA_EXCEEDED: 'A write would exceed the quota of a prefix, and has no effect. The message names both.',
   ERR_RESOURCE_EXHAUSTED:
     'A request or a response is larger than its limit, or the server has reached a limit of its own.',
   ERR_SESSION_EXPIRED: 'The lease of a lock or election is gone, or its session was closed.',

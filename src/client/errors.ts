@@ -97,6 +97,7 @@ export const OWN_CODES = [
   'ERR_LEASE_LOST',
   'ERR_LOCKED',
   'ERR_NOT_LOCKED',
+  'ERR_QUOTA_EXCEEDED',
   'ERR_SESSION_EXPIRED',
   'ERR_UNKNOWN',
 ] as const;
@@ -249,5 +250,6 @@ function limitIn(message: string): number | undefined {
 }
 
 function codeOf(status: { code: number; message: string }): ErrorCode {
+  if (status.message.startsWith('keel: quota exceeded: ')) return 'ERR_QUOTA_EXCEEDED';
   return CODES.get(status.message) ?? GRPC_CODES[status.code] ?? 'ERR_UNKNOWN';
 }

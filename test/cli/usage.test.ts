@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { UsageReader } from '../../src/cli/keelctl/usage/reader.js';
 import { measure } from '../../src/cli/keelctl/usage/run.js';
-import { Stretch } from '../../src/cli/keelctl/usage/tally.js';
+import { Stretch } from '../../src/cli/keelctl/usage/stretch.js';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { rangeOfPrefix } from '../../src/tools/keys/ranges.js';
 import { runKeelctl } from '../support/programs/ctl.js';

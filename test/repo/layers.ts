@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'start',
     'member',
     'backup',
-    'maintenance reconcile',
+    'maintenance prefix-quotas reconcile',
     'requests',
     'replication',
     'data-dir',

@@ -18,6 +18,8 @@ export interface QuotaRule {
   readonly bytesPerSecond: number | null;
 }
 
+export type QuotaResource = 'bytes' | 'keys' | 'bytesPerSecond';
+
 /** The use of one prefix that a rule matches. */
 export interface QuotaUse {
   readonly rule: QuotaRule;

@@ -28,6 +28,7 @@ export * from './shareable.js';
 export { Slab } from './slab.js';
 export * from './top.js';
 export * from './txn.js';
+export * from './usage.js';
 export * from './v2-request.js';
 export * from './wal.js';
 export * from './watch.js';

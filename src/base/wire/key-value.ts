@@ -222,6 +222,27 @@ export function rowFieldBytes(length: number): number {
   return bytes;
 }
 
+/** Bytes of a stored row besides the field of its value. */
+export function rowBytesBesideValue(
+  keyBytes: number,
+  createRevision: number,
+  modRevision: number,
+  version: number,
+  lease: bigint,
+): number {
+  // All numbers take as many bytes as a revision of their size. A negative ID has ten bytes and a tag.
+  const leaseBytes = lease === 0n ? 0 : lease < 0n ? 11 : modRevisionBytes(Number(lease));
+  const numbers = modRevisionBytes(createRevision) + modRevisionBytes(modRevision) + modRevisionBytes(version);
+  return rowFieldBytes(keyBytes) + numbers + leaseBytes;
+}
+
+/** Returns the length of a value from the bytes of its field. */
+export function valueBytesOfField(fieldBytes: number): number {
+  let length = Math.max(fieldBytes - 2, 0);
+  while (length > 0 && rowFieldBytes(length) > fieldBytes) length--;
+  return length;
+}
+
 /** Writes a tag, and a length or another small number. @returns their end */
 function putHead(out: Buffer, start: number, tag: number, number: number): number {
   let at = start;

@@ -15,6 +15,7 @@ import { RangeRequest, RangeResponse, RangeStreamResponse } from './range.js';
 import { CheckRestartRequest, CheckRestartResponse } from './restart.js';
 import { LimitRequest, LimitResponse, TopRequest, TopResponse } from './top.js';
 import { TxnRequest, TxnResponse } from './txn.js';
+import { UsageRequest, UsageResponse } from './usage.js';
 import { WatchRequest, WatchResponse } from './watch.js';
 
 /** Description of an rpc: its names, messages and kind. */
@@ -169,6 +170,7 @@ export const Health = service('grpc.health.v1.Health', {
 export const Keel = service('keelpb.Keel', {
   Batch: down(BatchRequest, BatchResponse),
   Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
+  Usage: unary(UsageRequest, UsageResponse, '/v3/keel/usage'),
   BackupNow: unary(BackupNowRequest, BackupNowResponse),
   Limit: unary(LimitRequest, LimitResponse, '/v3/keel/limit'),
   CheckRestart: unary(CheckRestartRequest, CheckRestartResponse),

@@ -104,7 +104,7 @@ export const USAGE: Command = {
   use: 'usage [options] [prefix]',
   args: { ...between(0, 1, 'usage command takes at most one argument, a prefix'), bytesAt: [0] },
   short: 'Shows keys, bytes and old revisions by prefix, largest first',
-  long: 'Reads all keys below the prefix and their history since the last compaction, and groups them at their slashes.',
+  long: 'Counts the keys below the prefix and their history since the last compaction, and groups them at their slashes.',
   isOwn: true,
   flags: [
     flag('depth', 'int', '1', 'Number of path segments after the prefix by which keys are grouped'),

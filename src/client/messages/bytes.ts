@@ -1,3 +1,4 @@
+import { bytePrefixEnd } from '../../base/util/bytes/prefix-end.js';
 import { KeelError } from '../errors.js';
 import { wrongType } from './encode.js';
 
@@ -50,14 +51,7 @@ export function onWire({ start, end }: KeySpan): { key: string; rangeEnd: string
   return { key: start, rangeEnd: end ?? OPEN_END };
 }
 
-/** As prefixEnd, for the wire's latin1 strings. */
-export function bytePrefixEnd(prefix: string): string {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    const byte = prefix.charCodeAt(i);
-    if (byte < 0xff) return prefix.slice(0, i) + String.fromCharCode(byte + 1);
-  }
-  return OPEN_END;
-}
+export { bytePrefixEnd };
 
 /**
  * Returns the `rangeEnd` of the keys that begin with `prefix`. The end of text is text, and exact for keys that are UTF-8;

@@ -185,7 +185,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
         for (const update of updates) update.reject(unsettled(err));
       } else if (newest === undefined) {
         // The renewals or the watch of the key meet any other lasting error too, and report it.
-        this.#isBehind = hasCode(err, 'ERR_NO_SPACE');
+        this.#isBehind = lacksRoom(err);
       } else {
         // The store may refuse this value alone, so the one before it gets its own attempt.
         this.#value = old;
@@ -281,7 +281,7 @@ export class Registration<In = unknown> extends EventEmitter<RegistrationEvents>
       try {
         return await this.#inTurn(() => this.#write());
       } catch (err) {
-        if (!isTransient(err) && !hasCode(err, 'ERR_NO_SPACE')) throw err;
+        if (!isTransient(err) && !lacksRoom(err)) throw err;
       }
       await pause(this.#client.caller, RETRY_MS, this.#stop.signal);
     }
@@ -294,4 +294,8 @@ function notWritten(timeoutMs: number): KeelError {
     grpcCode: GrpcCode.DEADLINE_EXCEEDED,
     mayHaveHappened: true,
   });
+}
+
+function lacksRoom(err: unknown): boolean {
+  return hasCode(err, 'ERR_NO_SPACE') || hasCode(err, 'ERR_QUOTA_EXCEEDED');
 }

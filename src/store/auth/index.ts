@@ -3,7 +3,7 @@ export type { AuthRows } from './auth-tables.js';
 export type { HashJob } from './hash-queue.js';
 export { HashQueue } from './hash-queue.js';
 export { JwtTokens } from './jwt.js';
-export { rangeOf } from './key-ranges.js';
+export { type KeyRange, rangeOf } from './key-ranges.js';
 export { LoginLimiter } from './login-limiter.js';
 export { makeTokens } from './make-tokens.js';
 export type { Permissions } from './permissions.js';

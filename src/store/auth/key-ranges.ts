@@ -54,6 +54,16 @@ export class KeyRanges {
     return range.begin < interval.end && range.end !== null && range.end <= interval.end;
   }
 
+  /** Returns the parts of a range that are in the set, in order. */
+  within({ begin, end }: KeyRange): KeyRange[] {
+    return this.#intervals
+      .map((one) => ({
+        begin: one.begin > begin ? one.begin : begin,
+        end: end === null || (one.end !== null && one.end < end) ? one.end : end,
+      }))
+      .filter((part) => part.end === null || part.begin < part.end);
+  }
+
   /** Whether every key that `firstFrom` yields is in the set. Looks at one key for each interval, however many keys there are. */
   coversAll(firstFrom: FirstKeyFrom): boolean {
     for (let key = firstFrom(''); key !== undefined; ) {

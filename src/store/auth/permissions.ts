@@ -42,6 +42,13 @@ export class Permissions {
     return this.#may(who, key, rangeEnd, 'read');
   }
 
+  /** Returns the parts of a range that the caller may read. It is refused if there are none. */
+  readableParts(who: Identity, range: KeyRange): KeyRange[] | AuthRefusal {
+    const ranges = this.#rangesToCheck(who, 'read');
+    const parts = ranges instanceof KeyRanges ? ranges.within(range) : (ranges ?? [range]);
+    return parts.length === 0 ? 'permission-denied' : parts;
+  }
+
   mayWrite(who: Identity, key: string, rangeEnd: string): AuthRefusal | null {
     return this.#may(who, key, rangeEnd, 'write');
   }

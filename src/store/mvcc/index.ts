@@ -12,6 +12,7 @@ export { hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type Salvage, salvage } from './salvage.js';
 export { type MvccStore, openMvcc } from './store.js';
+export { storedBytes } from './stored-bytes.js';
 export type * from './types.js';
 export type { WatchHub } from './watch/watch-hub.js';
 export type { WatchStream } from './watch/watch-stream.js';

@@ -1,4 +1,5 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
+import type { Ranking } from '../../base/store/usage.js';
 import { assert } from '../../base/util/assert.js';
 import { TextMap } from '../../base/util/collections/text-map.js';
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
@@ -19,11 +20,14 @@ import {
 } from './apply-txn.js';
 import { refuseRead } from './check-range.js';
 import { Compactor } from './compactor.js';
+import type { UsageQuestion } from './count-usage.js';
+import { countUsage } from './count-usage.js';
 import { deleteKeys, deleteRange } from './deletion.js';
 import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
 import type { HistorySizes } from './history-sizes.js';
 import { measureHistory } from './history-sizes.js';
 import { CheckpointWalk } from './keys/checkpoint.js';
+import type { KeyIndex } from './keys/key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import type { Loaded } from './load.js';
@@ -50,6 +54,7 @@ import type {
   ReadCallback,
   ReadRefusal,
   RowHolder,
+  RowListener,
   TxnResult,
   WriteRefusal,
   WriteResult,
@@ -77,6 +82,8 @@ export class MvccStore {
   onClose: (() => void) | null = null;
   /** The meter that counts the work of the current apply. The owner sets it for an entry whose client waits at this member. */
   applyMeter: CostMeter | undefined;
+  /** Number of snapshots that have replaced the content. A `RowListener` is not told of their rows. */
+  restores = 0;
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseAttachments | null;
   readonly #txn: WriteTxn;
@@ -150,8 +157,22 @@ export class MvccStore {
   }
 
   /** Counts the keys of a request's range, and their bytes, without a look at each key. */
-  measureKeys(key: string, rangeEnd: string): { count: number; bytes: number } {
+  measureKeys(key: string, rangeEnd: string): { count: number; bytes: number; rowBytes: number } {
     return this.#space.index.measure(key, rangeEndOf(rangeEnd) ?? `${key}\0`);
+  }
+
+  /** The current keys and their sizes. A snapshot replaces the object, so keep it for one turn at most. */
+  get index(): Pick<KeyIndex, 'get' | 'keyFrom'> {
+    return this.#space.index;
+  }
+
+  /** Counts keys and their history by prefix, in the caller's slices. @returns the revision that was counted */
+  countUsage(question: UsageQuestion, ranking: Ranking): Slices<number> {
+    return countUsage(() => this.#space, question, ranking);
+  }
+
+  set rowListener(listener: RowListener | null) {
+    this.#txn.listener = listener;
   }
 
   /** Memory of the index of the keys. */
@@ -570,6 +591,7 @@ export class MvccStore {
         return;
       }
       const before = this.#compactor;
+      this.restores++;
       this.#space = loaded.space;
       this.#attachments = loaded.attachments;
       this.#newRows = loaded.rows;

@@ -244,3 +244,9 @@ export interface WatchStreamOptions {
   /** Interval of progress_notify in ms, jitter included. Default 10 minutes; at least 100 ms. */
   readonly progressIntervalMs?: number;
 }
+
+/** Is told of each put and deletion during its apply. It must not change the store. */
+export interface RowListener {
+  /** The sizes are those of the key's row, in bytes, and 0 where the key does not exist. */
+  rowChanged(key: string, revision: number, sizeBefore: number, sizeAfter: number): void;
+}

@@ -6,7 +6,7 @@ import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import type { ResponseRows } from './response-rows.js';
 import { scratchRevision } from './revision.js';
-import type { LeaseAttachments } from './types.js';
+import type { LeaseAttachments, RowListener } from './types.js';
 import { previousOf } from './watch/change.js';
 import type { ChangeList } from './watch/change-list.js';
 
@@ -34,6 +34,8 @@ export class WriteTxn {
 
   /** Collects the rows for the response; null if no client of this member waits for it. */
   responseRows: ResponseRows | null = null;
+
+  listener: RowListener | null = null;
 
   /** Bytes of the rows that were put since the start. */
   putBytes = 0;
@@ -82,6 +84,7 @@ export class WriteTxn {
     this.putBytes += row.length;
     space.backend.put(Bucket.key, scratchRevision(main, sub), row, -1);
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
+    this.listener?.rowChanged(key, main, live ? known.size : 0, row.length);
     // A new row is cached only if it is likely to be read: a bulk load would evict everything else.
     const wasCached = before !== null && space.cache.delete(before.main, before.sub);
     const isSmallAndWanted = isWantedAsPrevious && row.length < PREVIOUS_ROW_BYTES_MAX;
@@ -133,6 +136,7 @@ export class WriteTxn {
     }
     space.cache.delete(entry.main, entry.sub);
     space.index.put(key, main, sub, 0, 0, size);
+    this.listener?.rowChanged(key, main, entry.size, 0);
     this.#leases?.detach(key);
   }
 }

@@ -74,6 +74,8 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     message: "keel: the write was applied, but its answer exceeds 2 GiB or the member's memory budget",
   },
   ERR_NO_SPACE: etcd(Code.RESOURCE_EXHAUSTED, 'mvcc: database space exceeded'),
+  // After RESOURCE_EXHAUSTED or UNKNOWN, npm's etcd3 takes the member for broken, and fails its other calls too.
+  ERR_QUOTA_EXCEEDED: { code: Code.FAILED_PRECONDITION, message: '' },
   ERR_CORRUPT: etcd(Code.DATA_LOSS, 'corrupt cluster'),
   ERR_NOT_CAPABLE: etcd(Code.FAILED_PRECONDITION, 'not capable'),
   ERR_NOT_SUPPORTED_FOR_LEARNER: etcd(Code.FAILED_PRECONDITION, 'rpc not supported for learner'),

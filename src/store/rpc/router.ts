@@ -48,6 +48,7 @@ import type { RestartFindings } from './services/restart.js';
 import { restartRoutes } from './services/restart.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './services/route.js';
 import { topRoutes } from './services/top.js';
+import { usageRoutes } from './services/usage.js';
 import { watchRoutes } from './services/watch.js';
 
 export interface RouterOptions {
@@ -144,6 +145,7 @@ export class Router implements StreamContext {
       healthRoutes,
       lockRoutes,
       backupRoutes,
+      usageRoutes,
       electionRoutes,
       topRoutes,
       limitRoutes,

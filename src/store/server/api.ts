@@ -1,6 +1,7 @@
 import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { TxnLimits } from '../../base/wire/index.js';
-import type { QuotaRule, QuotaUse } from '../../base/store/quota-rules.js';
+import type { QuotaResource, QuotaRule, QuotaUse } from '../../base/store/quota-rules.js';
+import type { Ranking } from '../../base/store/usage.js';
 import type { Login } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
@@ -48,6 +49,8 @@ export interface MemberApi {
   /** Read-only transactions are served without a log entry. */
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void;
   compact(req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void;
+  /** Counts the keys below a prefix that the caller may read, and their history, from the index. */
+  usage(req: UsageRequest, ctx: CallContext, done: Completion<UsageResult>): void;
 
   readonly watch: WatchHub;
 
@@ -110,6 +113,13 @@ export interface MemberApi {
   onPathLost?: (() => void) | null;
 }
 
+export interface UsageResult {
+  readonly revision: number;
+  readonly ranking: Ranking;
+  /** Whether the caller may read only a part of the prefix. */
+  readonly isPartial: boolean;
+}
+
 /** The effect of a lease's end on the store. */
 export interface LeaseEnd {
   readonly revision: number;
@@ -134,6 +144,17 @@ export interface PrefixQuotasApi {
   uses(): QuotaUse[];
   /** Finds the `max` prefixes that are nearest to their quotas, over several turns. `count` is the number of all prefixes. */
   fullest(max: number, cb: (uses: QuotaUse[], count: number) => void): void;
+  /** For metrics: the result of the last count. The call begins a new count, which is complete at once unless there are many prefixes. */
+  figures(): RuleFigures[];
+}
+
+export interface RuleFigures {
+  readonly rule: QuotaRule;
+  /** The highest use among the rule's prefixes. */
+  readonly bytes: number;
+  readonly keys: number;
+  /** Writes that this member has rejected for them. */
+  readonly rejected: Readonly<Record<QuotaResource, number>>;
 }
 
 export interface MemberTraffic {
@@ -314,6 +335,7 @@ import type {
   PutRequest,
   RangeRequest,
   TxnRequest,
+  UsageRequest,
 } from '../../base/wire/index.js';
 import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../mvcc/index.js';
 

@@ -82,6 +82,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Election/Resign': [KEYS, { leader }],
   // batch.test.ts shows that each call inside needs its own permission.
   'Keel/Batch': ['anybody'],
+  'Keel/Usage': [KEYS, { prefix: 'held' }],
   'Keel/BackupNow': ['root'],
   'Keel/CheckRestart': ['root'],
   'Health/Check': ['anybody'],

@@ -169,6 +169,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Election/Leader': { errors: ['election: no leader'] },
   'Election/Observe': { errors: [] },
   'Election/Resign': { errors: ['"leader" field must be provided'] },
+  'Keel/Usage': { errors: [], elsewhere: { OK: 'test/store/rpc/usage.test.ts' } },
   'Keel/BackupNow': {
     errors: [NO_BACKUP],
     elsewhere: { OK: 'test/cli/keelutl/backup-keys.test.ts', [NO_BACKUP]: 'test/cli/keelutl/backup-keys.test.ts' },

@@ -1,7 +1,7 @@
+import { groupName } from '../../../base/store/usage.js';
 import type * as wire from '../../../base/wire/index.js';
 import type { KeyRange } from '../../../tools/keys/ranges.js';
 import { onWire, overlap, rangeOfPrefix, ZERO } from '../../../tools/keys/ranges.js';
-import { groupName } from '../usage/tally.js';
 
 const PAGE_KEYS_MIN = 64;
 const PAGE_KEYS_MAX = 10_000;

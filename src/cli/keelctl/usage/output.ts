@@ -1,13 +1,13 @@
 import { quoteLatin1 } from '../../../base/go/quote.js';
+import type { Ranking, Usage } from '../../../base/store/usage.js';
 import { formatBytes } from '../../../tools/terminal/format-bytes.js';
 import { columnLines, shownName } from '../../common/printers/columns.js';
 import type { JsonFields } from '../../common/printers/json.js';
 import { jsonObject } from '../../common/printers/json.js';
 import type { FieldLine, Output, Rows } from '../../common/printers/output.js';
-import type { Ranking, Usage } from './tally.js';
 
 export interface Report {
-  readonly ranking: Ranking;
+  readonly ranking: Pick<Ranking, 'largest' | 'others' | 'total'>;
   readonly revision: number;
   /** Whether the user may read only a part of the prefix. */
   readonly isPartial: boolean;

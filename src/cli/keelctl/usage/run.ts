@@ -1,17 +1,21 @@
-import { EventType } from '../../../base/wire/index.js';
+import { groupName, noUsage, Ranking, USAGE_LIMIT_MAX } from '../../../base/store/usage.js';
+import type { UsageRequest } from '../../../base/wire/index.js';
+import { EventType, Keel } from '../../../base/wire/index.js';
+import type { KeelClient } from '../../../client/index.js';
 import type { KeyRange } from '../../../tools/keys/ranges.js';
 import { overlap, rangeOfPrefix } from '../../../tools/keys/ranges.js';
+import { hasCode } from '../../../tools/keys/retry.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';
 import { keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
 import { connect, orFail } from '../../common/context.js';
 import { findReadable } from '../readable.js';
+import type { Report } from './output.js';
 import { USAGE_OUTPUT } from './output.js';
 import { UsageReader } from './reader.js';
-import { groupName, Ranking, Stretch } from './tally.js';
+import { Stretch } from './stretch.js';
 
-const LIMIT_MAX = 10_000;
 /** Largest answer that is taken, unless --max-recv-bytes says otherwise. */
 const ANSWER_BYTES_MAX = 32 << 20;
 /** Memory for the groups that are counted at a time. */
@@ -29,29 +33,52 @@ export async function runUsage(context: Context, args: string[]): Promise<void> 
   const { flags, io } = context;
   const [depth, limit] = [flags.int('depth'), flags.int('limit')];
   if (depth < 1) throw badArgs('--depth must be at least 1');
-  if (limit < 1 || limit > LIMIT_MAX) throw badArgs(`--limit must be between 1 and ${LIMIT_MAX}`);
+  if (limit < 1 || limit > USAGE_LIMIT_MAX) throw badArgs(`--limit must be between 1 and ${USAGE_LIMIT_MAX}`);
   // The printer would refuse it only after all keys are read.
   if (flags.string('write-out') === 'protobuf')
     throw new Fail(Exit.BAD_FEATURE, 'protobuf not supported as output format');
   const prefix = keyOf(args[0] ?? '');
   const client = connect({ maxReceiveBytes: ANSWER_BYTES_MAX, ...context.clientOptions() });
-  const reader = new UsageReader(client, context.timeoutMs);
-  const progress = new Progress(io);
   try {
-    const {
-      parts,
-      results: counts,
-      isPartial,
-    } = await orFail(findReadable(context, rangeOfPrefix(prefix), (part) => reader.count(part)));
+    const request = { prefix, depth, limit };
+    const report = await orFail(askMember(client, request).then((told) => told ?? readAll(context, client, request)));
+    if (report.isPartial) io.err('Only the keys that this user may read are counted.\n');
+    context.printer.print(USAGE_OUTPUT, report);
+  } finally {
+    await client.close();
+  }
+}
+
+/** Asks for the counts from the member's index. @returns null if the member is an etcd or a Keel that cannot tell them */
+async function askMember({ caller }: KeelClient, request: UsageRequest): Promise<Report | null> {
+  const { path, response } = Keel.Usage;
+  try {
+    const told = await caller.call(path, Keel.Usage.request.encode(request), response, 'read', {});
+    const ranking = {
+      largest: told.prefixes.map((group) => ({ ...group, name: group.prefix })),
+      others: { ...(told.others ?? noUsage()), groups: told.otherPrefixes },
+      total: told.total ?? noUsage(),
+    };
+    return { ranking, revision: told.header?.revision ?? 0, isPartial: told.partial };
+  } catch (err) {
+    // Reading the keys also works if the names are too long for one response.
+    if (hasCode(err, 'ERR_UNIMPLEMENTED') || hasCode(err, 'ERR_RESOURCE_EXHAUSTED')) return null;
+    throw err;
+  }
+}
+
+async function readAll(context: Context, client: KeelClient, request: UsageRequest): Promise<Report> {
+  const reader = new UsageReader(client, context.timeoutMs);
+  const progress = new Progress(context.io);
+  try {
+    const range = rangeOfPrefix(request.prefix);
+    const { parts, results: counts, isPartial } = await findReadable(context, range, (part) => reader.count(part));
     const keys = counts.reduce((sum, count) => sum + count, 0);
-    if (isPartial) io.err('Only the keys that this user may read are counted.\n');
     const show = (done: number): void => progress.show('reading keys and their history', done, keys);
-    const ranking = await orFail(measure(reader, { prefix, depth, limit, parts }, show));
-    progress.clear();
-    context.printer.print(USAGE_OUTPUT, { ranking, revision: reader.revision, isPartial });
+    const ranking = await measure(reader, { ...request, parts }, show);
+    return { ranking, revision: reader.revision, isPartial };
   } finally {
     progress.clear();
-    await client.close();
   }
 }
 
@@ -97,7 +124,7 @@ export async function measure(
         group.oldBytes += revisions * key.length + (prevKv?.value.length ?? 0);
       });
     }
-    ranking.add(stretch.groups.values());
+    for (const group of stretch.groups.values()) ranking.add(group);
     start = stretch.end;
   }
   return ranking;

@@ -24,6 +24,8 @@ export function storeError(err: unknown): unknown {
   if (err.code === 'ERR_TIMEOUT') return timeout(err.message);
   if (isTooLarge(err)) return new ApiError(413, 'RequestEntityTooLarge', err.message);
   if (err.code === 'ERR_TOO_MANY_REQUESTS') return tooManyRequests(err.message, 1);
+  // Kubernetes rejects a write beyond a ResourceQuota with this status too.
+  if (err.code === 'ERR_QUOTA_EXCEEDED') return new ApiError(403, 'Forbidden', err.message);
   if (err.code === 'ERR_COMPACTED') return expired(LIST_TOO_OLD);
   return internalError(err.message);
 }

@@ -7,6 +7,7 @@ import { callDurations, memberDurations } from './durations.js';
 import type { HealthCounts } from './health.js';
 import { healthMetrics } from './health.js';
 import { memberMetrics } from './member.js';
+import { prefixQuotaMetrics } from './prefix-quotas.js';
 import { processMetrics } from './process.js';
 import { Metrics } from './pulled.js';
 import type { RpcCounts } from './rpc.js';
@@ -46,6 +47,7 @@ export function metricsHandler(
   runtimeMetrics(metrics, member);
   memberMetrics(metrics, member);
   memberDurations(metrics, member);
+  prefixQuotaMetrics(metrics, member);
   healthMetrics(metrics, health);
   let expiries: readonly Expiry[] = [];
   metrics.gauges(

@@ -158,7 +158,9 @@ export class KeyIndex {
       const mark = oldSub * 2 + (wasLive ? 0 : 1);
       history = this.histories.push(leaf.history(position), oldMain, mark, leaf.size(position));
       leaf.garbage = true;
+      leaf.liveBytes -= leaf.liveSize(position);
     }
+    if (version !== 0) leaf.liveBytes += size;
     leaf.set(position, main, sub, version, created, size, history);
     leaf.live += (version === 0 ? 0 : 1) - (wasLive ? 1 : 0);
   }
@@ -171,6 +173,7 @@ export class KeyIndex {
     const index = this.#leafIndex(leaf.key(position));
     assert(this.#leaves[index] === leaf, 'key index: a key is not in its leaf');
     if (leaf.version(position) !== 0) leaf.live--;
+    leaf.liveBytes -= leaf.liveSize(position);
     leaf.remove(position);
     this.#size--;
     return this.#keeps(index);
@@ -262,15 +265,19 @@ export class KeyIndex {
     return hits.count;
   }
 
-  /** Counts the keys that exist now in [key, end), and their bytes. For inner leaves the bytes are estimated from the mean key length. */
-  measure(key: string, end: string): { count: number; bytes: number } {
-    const sum = { count: 0, bytes: 0 };
+  /**
+   * Counts the keys that exist now in [key, end), the bytes of these keys, and the bytes of their rows. For inner leaves the bytes of the keys
+   * are estimated from their mean length.
+   */
+  measure(key: string, end: string): { count: number; bytes: number; rowBytes: number } {
+    const sum = { count: 0, bytes: 0, rowBytes: 0 };
     const first = this.#leafIndex(key);
     const last = end === '' ? this.#leaves.length - 1 : this.#leafIndex(end);
     for (let index = first; index <= last; index++) {
       if (index > first && index < last) {
-        const { live, keyBytes, count } = this.#leaves[index] as Leaf | PackedLeaf;
+        const { live, liveBytes, keyBytes, count } = this.#leaves[index] as Leaf | PackedLeaf;
         sum.count += live;
+        sum.rowBytes += liveBytes;
         sum.bytes += live === 0 ? 0 : (keyBytes * live) / count;
         continue;
       }
@@ -278,6 +285,7 @@ export class KeyIndex {
       for (let position = from(leaf.search(key)), stop = this.#stopIn(index, leaf, end); position < stop; position++) {
         if (leaf.version(position) === 0) continue;
         sum.count++;
+        sum.rowBytes += leaf.size(position);
         sum.bytes += leaf.keyLength(position);
       }
     }
@@ -314,6 +322,15 @@ export class KeyIndex {
     return leaf.after(key) < leaf.count ? leaf : this.#leaves[index + 1];
   }
 
+  /** Returns the first key that is not below `key`. It may be a deleted one. */
+  keyFrom(key: string): string | undefined {
+    const index = this.#leafIndex(key);
+    const leaf = this.#leafAt(index);
+    const position = from(leaf.search(key));
+    if (position < leaf.count) return leaf.key(position);
+    return index + 1 < this.#leaves.length ? this.#leafAt(index + 1).key(0) : undefined;
+  }
+
   /** The first leaf, whose first key may be ''; undefined if there is no key. */
   get firstLeaf(): Leaf | PackedLeaf | undefined {
     return this.#size === 0 ? undefined : this.#leaves[0];
@@ -328,6 +345,7 @@ export class KeyIndex {
       const low = this.#bounds[i] as string;
       const high = this.#bounds[i + 1];
       let live = 0;
+      let liveBytes = 0;
       assert(leaf.count > 0 || this.#leaves.length === 1, 'key index: empty leaf');
       for (let k = 0; k < leaf.count; k++) {
         const key = leaf.key(k);
@@ -337,10 +355,12 @@ export class KeyIndex {
         assert(leaf.main(k) <= leaf.mainMax, 'key index: mainMax too small');
         if (leaf.history(k) !== 0 || leaf.version(k) === 0) assert(leaf.garbage, 'key index: garbage not marked');
         if (leaf.version(k) !== 0) live++;
+        liveBytes += leaf.liveSize(k);
         keys++;
         previous = key;
       }
       assert(live === leaf.live, 'key index: live count wrong');
+      assert(liveBytes === leaf.liveBytes, 'key index: live bytes wrong');
     }
     assert(keys === this.#size, 'key index: lost keys');
   }

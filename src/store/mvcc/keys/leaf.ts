@@ -27,6 +27,8 @@ export class Leaf {
   count = 0;
   /** Number of keys whose newest revision is not a tombstone. */
   live = 0;
+  /** Bytes of the rows of those keys. */
+  liveBytes = 0;
   /** Upper bound of the main revisions of the leaf's keys. From this revision on, `live` is the number of existing keys. */
   mainMax = 0;
   /** Some key may have older revisions or be a tombstone, so that a compaction must look at the leaf. */
@@ -80,6 +82,11 @@ export class Leaf {
   /** Size of the row of the key's newest revision, in bytes. */
   size(position: number): number {
     return this.#word(position, SIZE);
+  }
+
+  /** Like `size`, but 0 for a tombstone. */
+  liveSize(position: number): number {
+    return this.version(position) === 0 ? 0 : this.size(position);
   }
 
   /** Older revisions, in Histories. */
@@ -208,6 +215,7 @@ export class Leaf {
     right.#take(this, position);
     this.count = position;
     this.live -= right.live;
+    this.liveBytes -= right.liveBytes;
     this.#repack(0);
     this.#share(this.#sharedByAll());
     return right;
@@ -233,6 +241,7 @@ export class Leaf {
       this.#keysUsed += other.copyKey(i, this.#keys, this.#keysUsed);
       this.count++;
       if (other.version(i) !== 0) this.live++;
+      this.liveBytes += other.liveSize(i);
     }
     this.mainMax = Math.max(this.mainMax, other.mainMax);
     this.garbage ||= other.garbage;

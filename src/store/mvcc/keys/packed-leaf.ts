@@ -13,6 +13,7 @@ export class PackedLeaf {
   readonly last: string;
   readonly count: number;
   readonly live: number;
+  readonly liveBytes: number;
   readonly mainMax: number;
   readonly garbage: boolean;
   readonly keyBytes: number;
@@ -20,14 +21,17 @@ export class PackedLeaf {
   /** Takes up to LEAF_KEYS_MAX entries of a block. @param onEntry called with each; may read its older revisions */
   constructor(block: Buffer, entry: EntryReader, onEntry: (entry: EntryReader) => void) {
     const from = entry.at;
-    let [count, live, mainMax, keyBytes] = [0, 0, 0, 0];
+    let [count, live, liveBytes, mainMax, keyBytes] = [0, 0, 0, 0, 0];
     let garbage = false;
     let first = '';
     while (count < LEAF_KEYS_MAX && entry.at < block.length) {
       entry.next();
       if (count++ === 0) first = entry.key;
       if (entry.version === 0) garbage = true;
-      else live++;
+      else {
+        live++;
+        liveBytes += entry.size;
+      }
       if (entry.older > 0) garbage = true;
       if (entry.main > mainMax) mainMax = entry.main;
       keyBytes += entry.keyLength;
@@ -38,6 +42,7 @@ export class PackedLeaf {
     this.last = entry.key;
     this.count = count;
     this.live = live;
+    this.liveBytes = liveBytes;
     this.mainMax = mainMax;
     this.garbage = garbage;
     this.keyBytes = keyBytes;
@@ -64,6 +69,7 @@ export class PackedLeaf {
     }
     leaf.appended();
     leaf.live = this.live;
+    leaf.liveBytes = this.liveBytes;
     leaf.garbage = this.garbage;
     return leaf;
   }

@@ -42,10 +42,11 @@ export function sessionKey(name: string, lease: bigint): string {
   return `${name}/${lease.toString(16)}`;
 }
 
-/** Returns the status of a failed request. As in etcd, every code except DeadlineExceeded and Canceled becomes Unknown. */
+/** Returns the status of a failed request. As in etcd, every code of etcd's except DeadlineExceeded and Canceled becomes Unknown. */
 export function unknownOf(err: ServerError): Status {
   const { code, message } = statusOf(err);
-  if (code === Code.DEADLINE_EXCEEDED || code === Code.CANCELLED) return { code, message };
+  if (code === Code.DEADLINE_EXCEEDED || code === Code.CANCELLED || err.code === 'ERR_QUOTA_EXCEEDED')
+    return { code, message };
   return { code: Code.UNKNOWN, message };
 }
 

@@ -11,6 +11,8 @@ import { BackgroundJobs } from '../maintenance/background-jobs.js';
 import type { Job } from '../maintenance/quarantine.js';
 import { Quarantine } from '../maintenance/quarantine.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
+import { PrefixQuotaGate } from '../prefix-quotas/gate.js';
+import { PrefixQuotas } from '../prefix-quotas/prefix-quotas.js';
 import { isUnlisted } from '../reconcile/decide.js';
 import { depart } from '../reconcile/departure.js';
 import { Inspector } from '../reconcile/inspector.js';
@@ -55,6 +57,7 @@ import { ReadTimes } from '../requests/read-times.js';
 import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
 import { RefusedTokens } from '../requests/refused-tokens.js';
+import { UsageReads } from '../requests/usage-reads.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
@@ -116,6 +119,9 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       changes,
       versions,
       quota: jobs.quota,
+      quotas: requests.quotas,
+      quotaGate: requests.quotaGate,
+      usageReads: new UsageReads({ ...base, gate, reads }),
       lifecycle,
       counting,
       transfers,
@@ -186,6 +192,8 @@ function makeRequests(
     { ...base, proposals, gate, agreement, reads, quotaQueue },
     { ...limits, priorityRequest: config.priorityRequest },
   );
+  const quotas = new PrefixQuotas(base);
+  const quotaGate = new PrefixQuotaGate({ ...base, accounts: quotas.accounts, gate, reads, proposer });
   const refuseRequests = (): void => {
     proposer.close();
     reads.close();
@@ -214,6 +222,8 @@ function makeRequests(
     reads,
     agreement,
     quotaQueue,
+    quotas,
+    quotaGate,
     proposer,
     refuseRequests,
     authCalls,

@@ -8,8 +8,9 @@ import type {
   PutRequest,
   RangeRequest,
   TxnRequest,
+  UsageRequest,
 } from '../../../base/wire/index.js';
-import { AlarmRequest, InternalKind, LeaseGrantRequest, LeaseRevokeRequest } from '../../../base/wire/index.js';
+import { AlarmRequest, InternalKind, LeaseGrantRequest, LeaseRevokeRequest, OpKind } from '../../../base/wire/index.js';
 import type { DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult, WatchHub } from '../../mvcc/index.js';
 import { isTxnReadonly, isTxnSerializable } from '../../mvcc/index.js';
 import type {
@@ -24,9 +25,11 @@ import type {
   MemberApi,
   MemberInfo,
   MemberLimits,
+  PrefixQuotasApi,
   SnapshotFile,
   StatusInfo,
   TrafficApi,
+  UsageResult,
   VersionInfo,
 } from '../api.js';
 import type { MemberConfig } from '../config.js';
@@ -40,6 +43,8 @@ import type { Quarantine } from '../maintenance/quarantine.js';
 import { memberStatus } from '../maintenance/status.js';
 import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
+import type { PrefixQuotaGate } from '../prefix-quotas/gate.js';
+import type { PrefixQuotas } from '../prefix-quotas/prefix-quotas.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
 import type { Transfers } from '../replication/placement/transfers.js';
@@ -65,6 +70,7 @@ import {
   txnItemsMax,
   txnLeaseEndBytes,
 } from '../requests/write-size.js';
+import type { UsageReads } from '../requests/usage-reads.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -86,8 +92,11 @@ export interface MemberServices {
   readonly gate: AuthGate;
   readonly authCalls: AuthApi;
   readonly traffic: TrafficApi;
+  readonly quotas: PrefixQuotas;
+  readonly quotaGate: PrefixQuotaGate;
   readonly proposer: Proposer;
   readonly reads: ReadRequests;
+  readonly usageReads: UsageReads;
   readonly deadlines: Deadlines;
   readonly calls: LeaderCalls;
   readonly leases: LeaseExpiry;
@@ -234,6 +243,10 @@ export class Member implements MemberApi, MemberEvents {
     return this.#services.traffic;
   }
 
+  get quotas(): PrefixQuotasApi {
+    return this.#services.quotas;
+  }
+
   get auth(): AuthApi {
     return this.#services.authCalls;
   }
@@ -245,7 +258,10 @@ export class Member implements MemberApi, MemberEvents {
 
   put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
     if (!this.#fitsLater(leaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
-    this.#proposer.propose(InternalKind.PUT, raw, done, ctx, this.config.compactNearQuota ? putCost(req) : 0);
+    const cost = this.config.compactNearQuota ? putCost(req) : 0;
+    if (!this.#services.quotas.hasRules) return this.#proposer.propose(InternalKind.PUT, raw, done, ctx, cost);
+    const txn = { compare: [], success: [{ kind: OpKind.PUT, request: req }], failure: [] };
+    this.#services.quotaGate.propose({ kind: InternalKind.PUT, body: raw, txn, ctx, cost }, done);
   }
 
   deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
@@ -259,7 +275,9 @@ export class Member implements MemberApi, MemberEvents {
     if (!isTxnReadonly(req)) {
       if (this.inside.mvcc.skips.isReadBy(req)) return done.fail(refusal('ERR_COMPACTED'));
       const body = withoutReversedRanges(req, raw);
-      return this.#proposer.propose(InternalKind.TXN, body, done, ctx, this.config.compactNearQuota ? txnCost(req) : 0);
+      const cost = this.config.compactNearQuota ? txnCost(req) : 0;
+      if (!this.#services.quotas.hasRules) return this.#proposer.propose(InternalKind.TXN, body, done, ctx, cost);
+      return this.#services.quotaGate.propose({ kind: InternalKind.TXN, body, txn: req, ctx, cost }, done);
     }
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), {
@@ -278,6 +296,10 @@ export class Member implements MemberApi, MemberEvents {
 
   compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {
     this.#gate.asRoot(ctx, done, () => this.#proposer.propose(InternalKind.COMPACTION, raw, done, ctx));
+  }
+
+  usage(req: UsageRequest, ctx: CallContext, done: Completion<UsageResult>): void {
+    this.#services.usageReads.read(req, ctx, done);
   }
 
   leaseGrant(req: { id: bigint; ttl: number }, ctx: CallContext, done: Completion<{ id: bigint; ttl: number }>): void {

@@ -1,6 +1,7 @@
 import type { InternalRequest, TxnRequest } from '../../../base/wire/index.js';
 import { InternalKind } from '../../../base/wire/index.js';
-import type { AuthRefusal, AuthStore, Identity, Permissions } from '../../auth/index.js';
+import type { AuthRefusal, AuthStore, Identity, KeyRange, Permissions } from '../../auth/index.js';
+import { rangeOf } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
 import type { AuthGuard, CallContext, CallIdentity, Refused } from '../api.js';
 import type { ServerError } from '../errors.js';
@@ -105,6 +106,23 @@ export class AuthGate implements AuthGuard {
 
   toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: () => void): void {
     this.#allow(ctx, refused, (who) => this.#permissions.mayRead(who, key, rangeEnd), go);
+  }
+
+  /** Requires READ on some part of a range, and passes those parts to `go`. */
+  toReadParts(
+    key: string,
+    rangeEnd: string,
+    ctx: CallContext,
+    refused: Refused,
+    go: (parts: KeyRange[], isPartial: boolean) => void,
+  ): void {
+    const range = rangeOf(key || '\0', rangeEnd);
+    if (!this.enabled) return go([range], false);
+    this.identify(ctx, refused, (who) => {
+      const parts = this.#permissions.readableParts(who, range);
+      if (typeof parts === 'string') refused.fail(authRefusal(parts));
+      else go(parts, this.#permissions.mayRead(who, range.begin, rangeEnd) !== null);
+    });
   }
 
   toTransact(txn: TxnRequest, ctx: CallContext, refused: Refused, go: () => void): void {

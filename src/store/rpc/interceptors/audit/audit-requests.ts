@@ -242,6 +242,7 @@ export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
     // Each call of a batch has its own line, and the batch has none.
     Batch: { calls: secret, metadata: secret },
     Top: { limit: plain, sort: plain },
+    Usage: { prefix: plain, depth: plain, limit: plain },
     BackupNow: {},
     CheckRestart: {},
     Limit: { set: plain, remove: plain, seconds: plain },
