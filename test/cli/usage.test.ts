@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { UsageReader } from '../../src/cli/keelctl/usage/reader.js';
-import { measure } from '../../src/cli/keelctl/usage/run.js';
+import { askMember, measure } from '../../src/cli/keelctl/usage/run.js';
 import { Stretch } from '../../src/cli/keelctl/usage/stretch.js';
 import { KeelClient, Op } from '../../src/client/index.js';
 import { rangeOfPrefix } from '../../src/tools/keys/ranges.js';
@@ -128,6 +128,10 @@ describeStores('keelctl usage', (kind) => {
         );
         const groups = expected(model, asked.prefix, asked.depth);
         expect(largest).toEqual(groups.slice(0, asked.limit));
+        if (kind === 'keel') {
+          const told = await askMember(client, asked);
+          expect(told?.ranking).toMatchObject({ largest, others, total });
+        }
         expect(others.groups).toBe(groups.slice(asked.limit).length);
         expect(total.oldBytes).toBe(groups.reduce((sum, { oldBytes }) => sum + oldBytes, 0));
       },

@@ -43,7 +43,8 @@ class UsageCount {
   #group: Group | null = null;
   #steps = 0;
   /** The key in whose history the last slice has ended, and the revision from which to go on. */
-  #paused: { readonly key: string; readonly main: number } | null = null;
+  #paused: { readonly key: string; readonly main: number; readonly created: number; readonly version: number } | null =
+    null;
 
   constructor(space: Keyspace, question: UsageQuestion, ranking: Ranking) {
     this.revision = space.currentRev;
@@ -93,14 +94,15 @@ class UsageCount {
    * @returns the key's row at the count's revision, with a size of 0 if there is none; null if the slice has ended first
    */
   #countHistory(space: Keyspace, leaf: Leaf, at: number, key: string, lease: bigint, group: Group) {
-    const from = Math.max(space.compactRev + 1, this.#paused?.key === key ? this.#paused.main : 0);
+    const paused = this.#paused?.key === key ? this.#paused : null;
+    const from = Math.max(space.compactRev + 1, paused?.main ?? 0);
     const last = { size: 0, besideValue: 0 };
     let [lastMain, created, version] = [0, 0, 0];
     this.#paused = null;
     space.index.forEachChange(leaf, at, from, ({ main, size, isDelete }: KeyChange) => {
       if (main > this.revision) return false;
       if (this.#steps++ > SLICE_STEPS && main > Math.max(lastMain, from)) {
-        this.#paused = { key, main };
+        this.#paused = { key, main, created, version };
         return false;
       }
       if (main >= from) {
@@ -109,7 +111,9 @@ class UsageCount {
         group.oldRevisions += revisions;
         group.oldBytes += revisions * key.length + valueBytesOfField(last.size - last.besideValue);
       }
-      if (last.size === 0) [created, version] = [Math.min(main, leaf.created(at) || main), 0];
+      // The first change is the last one that the slice before has seen.
+      if (paused !== null && lastMain === 0) [created, version] = [paused.created, paused.version - 1];
+      else if (last.size === 0) [created, version] = [Math.min(main, leaf.created(at) || main), 0];
       lastMain = main;
       last.size = isDelete ? 0 : size;
       last.besideValue = rowBytesBesideValue(key.length, created, main, ++version, lease);

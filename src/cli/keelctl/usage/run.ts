@@ -50,7 +50,7 @@ export async function runUsage(context: Context, args: string[]): Promise<void> 
 }
 
 /** Asks for the counts from the member's index. @returns null if the member is an etcd or a Keel that cannot tell them */
-async function askMember({ caller }: KeelClient, request: UsageRequest): Promise<Report | null> {
+export async function askMember({ caller }: KeelClient, request: UsageRequest): Promise<Report | null> {
   const { path, response } = Keel.Usage;
   try {
     const told = await caller.call(path, Keel.Usage.request.encode(request), response, 'read', {});
