@@ -108,6 +108,15 @@ groups:
           summary: '{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its quota.'
           runbook_url: docs/store/monitoring.md#keelquotanearlyfull
 
+      - alert: KeelPrefixQuotaNearlyFull
+        expr: max by (job, pattern, resource) (keel_prefix_quota_used{job=~".*keel.*"} / (keel_prefix_quota_limit > 0)) > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A prefix of {{ $labels.pattern }} has used {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.'
+          runbook_url: docs/store/monitoring.md#keelprefixquotanearlyfull
+
       - alert: KeelAlarmRaised
         expr: max by (job, server_id, alarm_type) (etcd_debugging_server_alarms{job=~".*keel.*"}) > 0
         for: 1m
