@@ -29,6 +29,7 @@ export const PROMISES = {
   'I27 own log': 'A member stores nothing, and applies little, that its own log has not synced.',
   'I28 durable messages':
     'A member votes once in a term, and its votes and the entries that it acknowledges are on its disk.',
+  'I29 use of prefixes': 'The use of each prefix that has a quota equals a recount of its keys.',
   'W1 ordered': 'A watch gets its events in the order of their revisions.',
   'W2 unique': 'A watch gets no event twice.',
   'W3 atomic': 'A watch gets the events of one revision in one response.',

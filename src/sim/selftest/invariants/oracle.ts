@@ -11,7 +11,8 @@ import { requestOf } from './commands.js';
 import { Configurations, configurationText, peerUrlsText } from './configurations.js';
 import { LogWatch } from './log-watch.js';
 import { watchOwnLog } from './own-log.js';
-import { ReplicaModel } from './replica-model.js';
+import { maybeGiveQuotas, wrongUse } from './prefix-uses.js';
+import { keysAt, ReplicaModel } from './replica-model.js';
 import { stateDifference } from './state-difference.js';
 
 type RaftEntry = Parameters<Member['inside']['applier']['apply']>[0][number];
@@ -19,6 +20,8 @@ type RaftEntry = Parameters<Member['inside']['applier']['apply']>[0][number];
 /** Bytes of the messages around an entry that is sent alone, and of its row in a snapshot. */
 const ENTRY_OVERHEAD_BYTES = 100;
 const ENTRIES_SHOWN_MAX = 5;
+/** A wrong use stays wrong, so it is enough to recount after one batch of entries in so many. */
+const RECOUNT_EVERY = 32;
 
 /**
  * Checks every step of every member during a run:
@@ -33,6 +36,7 @@ const ENTRIES_SHOWN_MAX = 5;
  *   I22 no request is in the log twice
  *   I24 a member that has lost its volume never runs under its old id
  *   I27 what must wait for a member's own log does so (own-log.ts)
+ *   I29 the use of each prefix that has a quota equals a recount (prefix-uses.ts)
  *
  * A model of the state is driven by the first member that applies an entry.
  */
@@ -100,15 +104,20 @@ export class Oracle {
     let applied = member.status().raftAppliedIndex;
     this.#stateIs(name, 'opened its data directory', applied, member);
     this.#attachmentsAre(name, 'opened its data directory', member);
+    maybeGiveQuotas(member);
+    this.#usesAre(name, 'opened its data directory', member);
     this.#configurationIs(name, 'opened its data directory', applied, member);
 
     const { raft, applier, installer, leadership } = member.inside;
     const apply = applier.apply.bind(applier);
     const resume = applier.resume.bind(applier);
     let batch: readonly RaftEntry[] = [];
+    let batches = 0;
     const looked = (all: boolean): boolean => {
       if (!all) return false;
       this.#stateIs(name, 'applied its log', applied, member, batch);
+      if (member.revision === this.model.revision && ++batches % RECOUNT_EVERY === 0)
+        this.#usesAre(name, 'applied its log', member, this.model.kvs);
       const changesMembers = batch.some((entry) => entry.type !== EntryType.NORMAL);
       if (changesMembers) this.#configurationIs(name, 'applied its log', applied, member);
       return true;
@@ -142,6 +151,7 @@ export class Oracle {
         applied = index;
         this.#stateIs(name, 'installed a snapshot', applied, member);
         this.#attachmentsAre(name, 'installed a snapshot', member);
+        this.#usesAre(name, 'installed a snapshot', member);
         // Raft gets the new configuration a moment later.
         this.#membersAre(name, 'installed a snapshot', applied, member);
         done(null);
@@ -308,6 +318,12 @@ export class Oracle {
     if (wrong === null) return;
     const message = `${name} ${when}, and has a key with a wrong lease at revision ${member.revision}${wrong.difference}`;
     this.report('I11 attached keys', message, [], [{ key: wrong.key }]);
+  }
+
+  #usesAre(name: string, when: string, member: Member, kvs = keysAt(this.model.log, member.revision)): void {
+    const wrong = wrongUse(member, kvs);
+    if (wrong !== null)
+      this.report('I29 use of prefixes', `${name} ${when}, and at revision ${member.revision} counts ${wrong}`);
   }
 
   /** I11 for the keys, at any time: HashKV depends on revision and compact revision alone. */

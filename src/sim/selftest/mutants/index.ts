@@ -11,6 +11,7 @@ import { MVCC_MUTANTS } from './mvcc.js';
 import { OWN_LOG_MUTANTS } from './own-log.js';
 import { PLACEMENT_MUTANTS } from './placement.js';
 import { PROGRESS_MUTANTS } from './progress.js';
+import { QUOTA_MUTANTS } from './quotas.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { SERVER_MUTANTS } from './server.js';
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COMPACTION_MUTANTS,
   ...OWN_LOG_MUTANTS,
   ...MVCC_MUTANTS,
+  ...QUOTA_MUTANTS,
   ...LEASE_MUTANTS,
   ...AUTH_MUTANTS,
   ...STORAGE_MUTANTS,
