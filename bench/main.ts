@@ -22,6 +22,7 @@ import { medianOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, sidesOf, USAGE } from './options.js';
 import { busyShare, machine } from './proc.js';
+import { measureQuotas } from './quotas.js';
 import type { Report } from './report.js';
 import { roundText, table, withFigures } from './report.js';
 import { smallStages } from './rounds.js';
@@ -56,15 +57,18 @@ async function main(): Promise<number> {
   if (!options.isTable && !options.isPart) firstFigures(options);
   const { groups, isTable, match } = options;
   // These groups compare no stores, and so print tables of their own.
-  const comparesClients = groups.has('client') && !isTable && !match;
-  if (comparesClients) console.log(`${await measureClients(options)}\n`);
-  const comparesValues = groups.has('values') && !isTable && !match;
-  if (comparesValues) console.log(`${await measureValues(options)}\n`);
+  const apart = [
+    ['client', measureClients],
+    ['values', measureValues],
+    ['quotas', measureQuotas],
+  ] as const;
+  const chosen = apart.filter(([group]) => groups.has(group) && !isTable && !match);
+  for (const [, tableOf] of chosen) console.log(`${await tableOf(options)}\n`);
   const growths = groups.has('growth') && !isTable ? await measureGrowth(options) : [];
   const hasFailed = growths.includes('failed');
   const stages = chosenStages(options);
   if (stages.length === 0) {
-    if (comparesClients || comparesValues || growths.length > 0) return hasFailed ? 1 : 0;
+    if (chosen.length > 0 || growths.length > 0) return hasFailed ? 1 : 0;
     console.error('bench: no round matches');
     return 2;
   }

@@ -29,6 +29,7 @@ export const GROUPS = [
   'client',
   'values',
   'growth',
+  'quotas',
 ] as const;
 
 export type Group = (typeof GROUPS)[number];
