@@ -176,6 +176,12 @@ const SUITES = [
     steps: [suite('memory'), suite('memory-mixes --runs 100')],
   },
   { name: 'limits', about: 'keelctl top and keelctl limit, under load', steps: [suite('top'), suite('floods')] },
+  {
+    name: 'quotas',
+    about: 'tenants and a custom resource run away under quotas',
+    tools: 'etcd-3.5 kubernetes',
+    steps: [suite('tenants'), suite('kube-quota')],
+  },
   { name: 'soak', about: 'ten minutes of churn', steps: [suite('soak')] },
   { name: 'quiet-soak', about: "90 minutes of a small Kubernetes cluster's traffic", steps: [suite('soak --quiet')] },
   {

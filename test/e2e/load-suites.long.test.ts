@@ -2,9 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { toldOfLimit } from '../support/memory/limit-files.js';
+import { noNamespace } from '../support/network/loopback-only.js';
 import { runSuite } from '../support/programs/run-suite.js';
 import { needsSystem } from '../support/vitest/systems.js';
-import { skipFor } from '../support/vitest/tiers.js';
+import { needs, skipFor } from '../support/vitest/tiers.js';
 
 const timeout = 900_000;
 const onLinux = { timeout, ...needsSystem('linux') };
@@ -28,3 +29,15 @@ test.for(['lists', 'writes', 'replays', 'watches'])(
     expect(runSuite('floods', `--only=${flood}`, '--members=1', '--seconds=2')).toContain(`| ${flood} |`);
   },
 );
+
+test('tenants that run away under quotas cost another tenant no write', { timeout }, () => {
+  expect(runSuite('tenants', '--minutes=0.2')).toContain('no failed write');
+});
+
+test('kube-apiserver works on beside a full quota', {
+  timeout,
+  ...skipFor(noNamespace()),
+  ...needs('kube-apiserver', 'etcd'),
+}, () => {
+  expect(runSuite('kube-quota')).toContain('creates resumed');
+});
