@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'start',
     'member',
     'backup',
-    'maintenance prefix-quotas reconcile',
+    'maintenance prefix-quotas reconcile rules',
     'requests',
     'replication',
     'data-dir',

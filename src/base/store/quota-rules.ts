@@ -2,6 +2,8 @@
 
 /** Keel's own keys begin with this. They count for no quota. */
 export const RESERVED_PREFIX = '__keel/';
+/** The first key after those with RESERVED_PREFIX. */
+export const RESERVED_END = '__keel0';
 export const QUOTA_RULES_MAX = 1000;
 export const PATTERN_BYTES_MAX = 512;
 

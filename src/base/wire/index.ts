@@ -18,6 +18,7 @@ export * from './lock.js';
 export * from './maintenance.js';
 export * from './membership.js';
 export * from './put.js';
+export * from './quota.js';
 export * from './raft.js';
 export * from './range.js';
 export { DEPTH_MAX, EMPTY, type Known, Reader, type TxnLimits } from './reader.js';

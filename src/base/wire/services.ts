@@ -11,6 +11,7 @@ import * as lease from './lease.js';
 import * as lock from './lock.js';
 import * as maintenance from './maintenance.js';
 import { PutRequest, PutResponse } from './put.js';
+import { QuotaRequest, QuotaResponse } from './quota.js';
 import { RangeRequest, RangeResponse, RangeStreamResponse } from './range.js';
 import { CheckRestartRequest, CheckRestartResponse } from './restart.js';
 import { LimitRequest, LimitResponse, TopRequest, TopResponse } from './top.js';
@@ -173,6 +174,7 @@ export const Keel = service('keelpb.Keel', {
   Usage: unary(UsageRequest, UsageResponse, '/v3/keel/usage'),
   BackupNow: unary(BackupNowRequest, BackupNowResponse),
   Limit: unary(LimitRequest, LimitResponse, '/v3/keel/limit'),
+  Quota: unary(QuotaRequest, QuotaResponse, '/v3/keel/quota'),
   CheckRestart: unary(CheckRestartRequest, CheckRestartResponse),
 });
 

@@ -64,6 +64,9 @@ export const LimitResponse = define('keelpb.LimitResponse', {
   header: message(1, () => ResponseHeader),
   members: list(message(2, () => TopMember)),
   unknownUsers: list(string(3)),
+  stored: bool(4),
+  whyNotStored: string(5),
+  forgetfulMembers: list(string(6)),
 });
 export type LimitResponse = MessageType<typeof LimitResponse>;
 

@@ -3,6 +3,8 @@ import type { Ranking } from '../../base/store/usage.js';
 import { assert } from '../../base/util/assert.js';
 import { TextMap } from '../../base/util/collections/text-map.js';
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
+import type { KeyValue } from '../../base/wire/key-value.js';
+import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
@@ -27,6 +29,7 @@ import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
 import type { HistorySizes } from './history-sizes.js';
 import { measureHistory } from './history-sizes.js';
 import { CheckpointWalk } from './keys/checkpoint.js';
+import type { KeyEntry } from './keys/key-entry.js';
 import type { KeyIndex } from './keys/key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
@@ -173,6 +176,21 @@ export class MvccStore {
 
   set rowListener(listener: RowListener | null) {
     this.#txn.listener = listener;
+  }
+
+  /** Whether a key of [key, end) has changed in a revision or later. After a compaction of that revision, the index cannot rule it out. */
+  mayHaveChanged(key: string, end: string, revision: number): boolean {
+    return this.compactRev >= revision || this.#space.index.hasChanged(key, end, revision);
+  }
+
+  /** Lists about `max` of the keys that exist in [key, end), from the index alone. */
+  firstKeys(key: string, end: string, max: number): readonly KeyEntry[] {
+    return this.#space.index.entries(key, end, max);
+  }
+
+  /** Reads a key that `firstKeys` has listed in this turn. It blocks if the row is not in memory. */
+  readNow({ main, sub }: KeyEntry): KeyValue {
+    return decodeKeyValue(this.#space.row(main, sub));
   }
 
   /** Memory of the index of the keys. */
@@ -325,6 +343,10 @@ export class MvccStore {
     this.#space.checkpointRev = revision;
     this.#compactor.checkpointed();
     this.#wakeCompactor();
+  }
+
+  get isReadable(): boolean {
+    return this.#waitingReads === null;
   }
 
   /** Calls back once the store is readable, which may be at once. */

@@ -33,3 +33,4 @@ export {
   type ResponseOf,
   requestError,
 } from './requests/requests.js';
+export { isRuleNews, type RuleNews } from './requests/rule-news.js';

@@ -39,9 +39,10 @@ import { electionRoutes } from './services/election.js';
 import { healthRoutes } from './services/health.js';
 import { kvRoutes } from './services/kv.js';
 import { leaseRoutes } from './services/lease.js';
-import { changeLimits, limitRoutes } from './services/limit.js';
+import { limitRoutes, reportLimits } from './services/limit.js';
 import { lockRoutes } from './services/lock.js';
 import { maintenanceRoutes } from './services/maintenance.js';
+import { quotaRoutes, reportUses } from './services/quota.js';
 import type { Reflector } from './services/reflection.js';
 import { reflectionRoutes } from './services/reflection.js';
 import type { RestartFindings } from './services/restart.js';
@@ -127,7 +128,9 @@ export class Router implements StreamContext {
     this.#failover = options.clientFailover === false ? null : new Failover(member, partsEnv);
     this.limiter = new Limiter(member, partsEnv, options.configuredLimits ?? []);
     this.limiter.table.onChanged = () => this.#limitsChanged();
-    member.traffic.limit = (request) => changeLimits(this.limiter.table, request);
+    member.rules.watchLimits((limits) => this.limiter.table.setTemporary(limits));
+    member.traffic.limit = (request) => reportLimits(member, this.limiter.table, request);
+    member.traffic.quota = (max, cb) => reportUses(member, max, cb);
     const leaveService = (status: Status) => (): void => {
       this.#endStreams(status);
       options.onOutOfService?.();
@@ -149,6 +152,7 @@ export class Router implements StreamContext {
       electionRoutes,
       topRoutes,
       limitRoutes,
+      quotaRoutes,
       restartRoutes(options.checkRestart),
       options.reflection === undefined ? [] : reflectionRoutes(options.reflection),
     ].flat();

@@ -1,3 +1,4 @@
+import type { LimitedClient, LimitRule } from '../../base/store/client-limits.js';
 import type { CostMeter } from '../../base/store/cost-meter.js';
 import type { TxnLimits } from '../../base/wire/index.js';
 import type { QuotaResource, QuotaRule, QuotaUse } from '../../base/store/quota-rules.js';
@@ -103,6 +104,7 @@ export interface MemberApi {
 
   readonly guard: AuthGuard;
   readonly auth: AuthApi;
+  readonly rules: RulesApi;
   readonly traffic: TrafficApi;
   readonly quotas: PrefixQuotasApi;
   /** Called when a lease has ended, unless a call to this member has revoked it. Set by the owner of the audit log. */
@@ -126,14 +128,56 @@ export interface LeaseEnd {
   readonly deleted: number;
 }
 
-/** Counts of clients' calls for `keelctl top`, and the limits of `keelctl limit`. */
+/** The limits of `keelctl limit` and the quotas of `keelctl quota`, which hold in the whole cluster (rules/DESIGN.md). */
+export interface RulesApi {
+  /** The quotas in force at this member. */
+  readonly quotas: readonly QuotaRule[];
+  /** Calls back with the limits in force, at once and after each change. The receiver ends each limit in time. */
+  watchLimits(cb: (limits: readonly TimedLimit[]) => void): void;
+  /** Says why there is no room for some valid edits. Returns null if there is. */
+  refusalOf(edits: RuleEdits): string | null;
+  /** Puts valid edits in force here at once, and then spreads and stores them. Calls back within four seconds. */
+  edit(edits: RuleEdits, done: (outcome: RuleOutcome) => void): void;
+}
+
+export type RuleEdits =
+  | {
+      readonly kind: 'limits';
+      readonly set: readonly LimitRule[];
+      readonly remove: readonly LimitedClient[];
+      readonly seconds: number;
+    }
+  | { readonly kind: 'quotas'; readonly set: readonly QuotaRule[]; readonly remove: readonly Buffer[] };
+
+export interface TimedLimit {
+  /** It stays the same object until the limit is set again. */
+  readonly rule: LimitRule;
+  /** ms on the monotonic clock */
+  readonly endsAt: number;
+}
+
+/** How a member has answered a change of rules. `proxied` is a Keel behind an HTTP proxy, and `older` is Keel 0.12.0 or before. */
+export type MemberAnswer = 'confirmed' | 'silent' | 'etcd' | 'proxied' | 'older';
+
+export interface RuleOutcome {
+  /** By the ID of each other member. It is empty if there was nothing to change. */
+  readonly answers: ReadonlyMap<bigint, MemberAnswer>;
+  /** Why the change is not stored; empty if it is. Without a change, this is about all rules of the kind. */
+  readonly notStored: string;
+}
+
+/** The members' reports for `keelctl top`, `limit` and `quota`. */
 export interface TrafficApi {
   /** Makes this member's report, an encoded TopResponse. Set by the router, which does the counting. */
   report: (sort: string) => Buffer;
   askAll(sort: string, done: Completion<MemberTraffic[]>): void;
-  /** Executes an encoded LimitRequest at this member, and returns an encoded TopMember. Set by the router. */
-  limit: (request: Buffer) => Buffer;
-  limitAll(request: Buffer, done: Completion<MemberTraffic[]>): void;
+  /** Executes an encoded LimitRequest, if there is one, and returns this member's limits as an encoded TopMember. Set by the router. */
+  limit: (request: Buffer | null) => Buffer;
+  /** @param request is executed by members with Keel 0.12.0, which the change has not reached */
+  limitAll(request: Buffer, after: RuleOutcome, done: Completion<MemberTraffic[]>): void;
+  /** Lists this member's `max` fullest prefixes, as an encoded QuotaResponse. Set by the router. */
+  quota: (max: number, cb: (report: Buffer) => void) => void;
+  quotaAll(max: number, after: RuleOutcome, done: Completion<MemberTraffic[]>): void;
 }
 
 /** The quotas of prefixes that this member enforces. They are not replicated state, so no apply depends on them. */

@@ -90,6 +90,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Health/List': ['anybody'],
   'Keel/Top': ['root'],
   'Keel/Limit': ['root'],
+  'Keel/Quota': ['root'],
 };
 
 const routes = [...fakeRouter(fakeMember()).router.routes];

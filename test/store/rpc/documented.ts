@@ -179,6 +179,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/List': { errors: [] },
   'Keel/Batch': { errors: [], elsewhere: { OK: 'test/store/rpc/batch.test.ts' } },
   'Keel/CheckRestart': { errors: [], elsewhere: { OK: 'test/cli/keel/init/restart.test.ts' } },
+  'Keel/Quota': { errors: [], elsewhere: { OK: 'test/store/server/rules/cluster-rules.test.ts' } },
   'Keel/Top': { errors: [], elsewhere: { OK: 'test/store/rpc/top.test.ts' } },
   'Keel/Limit': { errors: [], elsewhere: { OK: 'test/store/rpc/client-limits.test.ts' } },
 };

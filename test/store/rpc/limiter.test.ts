@@ -1,11 +1,11 @@
 /** Limits on clients in virtual time, on a member that only pretends. client-limits.test.ts has real members. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseLimit } from '../../../src/base/store/client-limits.js';
-import type { Input } from '../../../src/base/wire/index.js';
-import { KV, LimitRequest, TopMember, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import { clientText, parseLimit } from '../../../src/base/store/client-limits.js';
+import type { Input, LimitRequest } from '../../../src/base/wire/index.js';
+import { KV, TopMember, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
 import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
-import type { AuthGuard, CallContext, Refused } from '../../../src/store/server/index.js';
+import type { AuthGuard, CallContext, Refused, RulesApi, TimedLimit } from '../../../src/store/server/index.js';
 import { KnownCaller, PendingCaller } from '../../../src/store/server/requests/call-identity.js';
 import { FakeStream, FakeUnary, fakeMember, fakeRouter, OPEN } from './support/fake.js';
 
@@ -18,7 +18,10 @@ class CallFrom extends FakeUnary {
 }
 
 function setUp(configured: string[] = [], guard: Partial<AuthGuard> = {}) {
+  const temporary = new Map<string, TimedLimit>();
+  let onLimits = (_: readonly TimedLimit[]): void => {};
   const member = fakeMember({
+    rules: { watchLimits: (cb) => void (onLimits = cb) } as RulesApi,
     guard: { ...OPEN, identityOf: ({ token = '' }: CallContext) => new KnownCaller(token), ...guard },
     range: (_request, _ctx, done) => done.ok({ revision: 1, kvs: [], more: false, count: 0 }),
   });
@@ -33,7 +36,13 @@ function setUp(configured: string[] = [], guard: Partial<AuthGuard> = {}) {
   };
   const served = (calls: number, who: Parameters<typeof read>[0] = {}): number =>
     Array.from({ length: calls }, () => read(who)).filter(({ response }) => response !== null).length;
-  const change = (request: Input<LimitRequest>) => TopMember.decode(member.traffic.limit(LimitRequest.encode(request)));
+  const change = ({ set = [], remove = [], seconds = 3600 }: Input<LimitRequest>) => {
+    for (const client of remove) temporary.delete(client);
+    for (const rule of set.map(parseLimit))
+      temporary.set(clientText(rule), { rule, endsAt: timers.now + 1000 * seconds });
+    onLimits([...temporary.values()].filter(({ endsAt }) => endsAt > timers.now));
+    return TopMember.decode(member.traffic.limit(null));
+  };
   return { member, router, timers, read, served, change };
 }
 
@@ -65,7 +74,7 @@ test('a call must be within the limits of its user and its address, and a refuse
   }).toEqual({ ann: 3, annElsewhere: 0, bob: 2, bobElsewhere: 10 });
 });
 
-test('a limit ends after an hour or its own time, and the configured one is then in force again', () => {
+test('a limit ends after its time, and the configured one is then in force again', () => {
   const { timers, served, change } = setUp(['user:ann=1']);
   change({ set: ['user:bob=0'] });
   change({ set: ['user:ann=9'], seconds: 60 });
@@ -94,14 +103,6 @@ test('a refusal waits a moment, unless its deadline is near, too many are waitin
   router.stop();
   expect(flood.filter(({ answers }) => answers !== 1)).toEqual([]);
   expect(timers.waiting).toBe(0);
-});
-
-test('a member takes 1,000 limits, and a request for more changes nothing', () => {
-  const { change } = setUp();
-  change({ set: Array.from({ length: 1000 }, (_, i) => `user:u${i}=1`) });
-  const { error, limits } = change({ set: ['user:u0=7', 'user:more=1'] });
-  expect([error, limits.length, limits[0]?.callsPerSecond]).toEqual([expect.stringContaining('1000 limits'), 1000, 1]);
-  expect(change({ set: ['user:more=1'], remove: ['user:u0'] }).error).toBe('');
 });
 
 test('a user whose login this member has not applied yet does not slip past its limit', () => {

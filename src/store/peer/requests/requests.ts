@@ -2,6 +2,8 @@ import type { Check } from './field-checks.js';
 import { isBytes, isHexId, isId, isInteger, isLeaseId, isTexts } from './field-checks.js';
 import type { LinkReport } from './link-report.js';
 import type { MembersResponse } from './members-response.js';
+import type { RuleNews } from './rule-news.js';
+import { isRuleNews } from './rule-news.js';
 
 type Empty = Record<never, never>;
 type HashPoints = readonly (readonly [index: number, hash: number])[];
@@ -61,8 +63,12 @@ export interface PeerRequests {
   diverged: { request: { format: number; index: number; sound: readonly string[] }; response: Empty };
   /** Serves `keelctl top`. The response is an encoded TopMember. */
   traffic: { request: { sort: string }; response: Uint8Array };
-  /** Serves `keelctl limit`. The response is an encoded TopMember. */
-  limit: { request: { request: Uint8Array }; response: Uint8Array };
+  /** Serves `keelctl limit`. The response is an encoded TopMember. If the change `isSpread` by `rules`, only Keel 0.12.0 executes `request`. */
+  limit: { request: { request: Uint8Array; isSpread?: boolean }; response: Uint8Array };
+  /** Asks for the `max` fullest prefixes. The response is an encoded QuotaResponse. */
+  quota: { request: { max: number }; response: Uint8Array };
+  /** Spreads changes of limits and quotas. The response is what the member then knows about the same keys, or with `wantsAll` about all. */
+  rules: { request: { news: readonly RuleNews[]; wantsAll?: boolean }; response: readonly RuleNews[] };
   /** Both sides send the `Status` of server/backup/peers.ts, and the backup checks its fields. */
   backup: { request: object; response: object };
   /** Measures a round trip. The response is the member's `Clock.busy`. */
@@ -105,6 +111,8 @@ const CHECKS: { readonly [K in RequestKind]: { readonly [Field in keyof RequestO
   diverged: { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) },
   traffic: { sort: (sort) => typeof sort === 'string' },
   limit: { request: isBytes },
+  quota: { max: isInteger },
+  rules: { news: isRuleNews },
   backup: {},
   probe: {},
   echo: { padding: isBytes },

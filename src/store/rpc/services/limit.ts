@@ -6,11 +6,11 @@ import {
   unknownUsersOf,
 } from '../../../base/store/client-limits.js';
 import { Keel, LimitRequest, LimitResponse, TopMember, WireError } from '../../../base/wire/index.js';
-import type { MemberApi, MemberTraffic } from '../../server/index.js';
+import type { MemberApi, MemberTraffic, RuleEdits, RuleOutcome } from '../../server/index.js';
 import type { UnaryCall } from '../call.js';
 import { Code } from '../errors.js';
 import { headerOf } from '../header.js';
-import type { LimitChange, LimitTable } from '../interceptors/limits/limit-table.js';
+import type { LimitTable } from '../interceptors/limits/limit-table.js';
 import type { Route } from './route.js';
 import { unary } from './route.js';
 
@@ -19,14 +19,22 @@ const SECONDS_DEFAULT = 3600;
 export const limitRoutes: Route[] = [unary(Keel.Limit, limit, { access: 'root', onLearner: true })];
 
 function limit(member: MemberApi, request: LimitRequest, call: UnaryCall): void {
-  const change = changeOf(request);
-  if (typeof change === 'string') return call.refuse({ code: Code.INVALID_ARGUMENT, message: `keel: ${change}` });
-  const unknownUsers = unknownUsersOf(change.set, member.guard);
-  const done = call.respondWith((_, responses: MemberTraffic[]) => encodeMembers(member, responses, unknownUsers));
-  member.traffic.limitAll(LimitRequest.encode(request), done);
+  const edits = editsOf(member, request);
+  if (typeof edits === 'string') return call.refuse({ code: Code.INVALID_ARGUMENT, message: `keel: ${edits}` });
+  const unknownUsers = unknownUsersOf(edits.set, member.guard);
+  member.rules.edit(edits, (outcome) => {
+    const encode = (_: MemberApi, responses: MemberTraffic[]) =>
+      encodeMembers(member, responses, outcome, unknownUsers);
+    member.traffic.limitAll(LimitRequest.encode(request), outcome, call.respondWith(encode));
+  });
 }
 
-function encodeMembers(member: MemberApi, responses: MemberTraffic[], unknownUsers: string[]): Buffer {
+function encodeMembers(
+  member: MemberApi,
+  responses: MemberTraffic[],
+  { answers, notStored }: RuleOutcome,
+  unknownUsers: string[],
+): Buffer {
   const members = responses.map(({ id, name, report, error }): TopMember => {
     try {
       return { ...(report === null ? TopMember.make({ error }) : TopMember.decode(report)), id, name };
@@ -35,16 +43,28 @@ function encodeMembers(member: MemberApi, responses: MemberTraffic[], unknownUse
       return TopMember.make({ id, name, error: `its response cannot be read: ${err.message}` });
     }
   });
-  return LimitResponse.encode({ header: headerOf(member, member.revision), members, unknownUsers });
+  return LimitResponse.encode({
+    header: headerOf(member, member.revision),
+    members,
+    unknownUsers,
+    stored: notStored === '',
+    whyNotStored: notStored,
+    forgetfulMembers: members
+      .filter(({ id, error }) => error === '' && answers.get(id) === 'older')
+      .map(({ name }) => name),
+  });
 }
 
-/** Applies a LimitRequest at this member, whichever member the client has asked. @returns an encoded TopMember */
-export function changeLimits(table: LimitTable, request: Buffer): Buffer {
+/**
+ * Lists this member's limits, as an encoded TopMember.
+ * @param request an encoded LimitRequest to execute first. It comes from a member with Keel 0.12.0, which does not spread rules.
+ */
+export function reportLimits(member: MemberApi, table: LimitTable, request: Buffer | null): Buffer {
   let error = '';
   try {
-    const change = changeOf(LimitRequest.decode(request));
-    if (typeof change === 'string') error = change;
-    else if (!table.maybeChange(change)) error = `it would have more than ${LIMITS_MAX} limits; remove some first`;
+    const edits = request === null ? null : editsOf(member, LimitRequest.decode(request));
+    if (typeof edits === 'string') error = edits;
+    else if (edits !== null) member.rules.edit(edits, () => {});
   } catch (err) {
     if (!(err instanceof WireError)) throw err;
     error = `it cannot read the request: ${err.message}`;
@@ -53,11 +73,20 @@ export function changeLimits(table: LimitTable, request: Buffer): Buffer {
 }
 
 /** @returns what is wrong with the request, if it is invalid */
-function changeOf({ set, remove, seconds }: LimitRequest): LimitChange | string {
+function editsOf(
+  { rules }: MemberApi,
+  { set, remove, seconds }: LimitRequest,
+): Extract<RuleEdits, { kind: 'limits' }> | string {
   if (seconds < 0) return 'seconds must not be negative';
   if (Math.max(set.length, remove.length) > LIMITS_MAX) return `a member takes at most ${LIMITS_MAX} limits`;
   try {
-    return { set: set.map(parseLimit), remove: remove.map(parseClient), seconds: seconds || SECONDS_DEFAULT };
+    const edits = {
+      kind: 'limits',
+      set: set.map(parseLimit),
+      remove: remove.map(parseClient),
+      seconds: seconds || SECONDS_DEFAULT,
+    } as const;
+    return rules.refusalOf(edits) ?? edits;
   } catch (err) {
     if (!(err instanceof LimitSyntaxError)) throw err;
     return err.message;

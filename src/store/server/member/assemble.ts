@@ -58,6 +58,7 @@ import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
 import { RefusedTokens } from '../requests/refused-tokens.js';
 import { UsageReads } from '../requests/usage-reads.js';
+import { ClusterRules } from '../rules/cluster-rules.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
@@ -119,6 +120,7 @@ export function makeMember(stored: StoredParts, start: RaftStart): Member {
       changes,
       versions,
       quota: jobs.quota,
+      rules: requests.rules,
       quotas: requests.quotas,
       quotaGate: requests.quotaGate,
       usageReads: new UsageReads({ ...base, gate, reads }),
@@ -194,6 +196,7 @@ function makeRequests(
   );
   const quotas = new PrefixQuotas(base);
   const quotaGate = new PrefixQuotaGate({ ...base, accounts: quotas.accounts, gate, reads, proposer });
+  const rules = new ClusterRules({ ...base, proposer, reads, quotas });
   const refuseRequests = (): void => {
     proposer.close();
     reads.close();
@@ -224,6 +227,7 @@ function makeRequests(
     quotaQueue,
     quotas,
     quotaGate,
+    rules,
     proposer,
     refuseRequests,
     authCalls,
@@ -238,7 +242,7 @@ function makeRequests(
 function makeControl(
   base: Base,
   { proposals }: Replication,
-  { proposer, reads, agreement, quotaQueue, refuseRequests }: Requests,
+  { proposer, reads, agreement, quotaQueue, rules, refuseRequests }: Requests,
   member: () => Member,
 ) {
   const { env, config, log, raft } = base;
@@ -291,7 +295,7 @@ function makeControl(
   const checkAndServe = (): void =>
     jobs.corruption.initial((why) => {
       if (why !== null) env.fatal(new Error(why));
-      else initialAuth.beforeServing(() => member().onReady?.());
+      else initialAuth.beforeServing(() => rules.beforeServing(() => member().onReady?.()));
     });
   const publisher = new Publisher({ ...base, proposer }, () =>
     withheld.published(() => quarantine.published(checkAndServe)),
@@ -329,7 +333,7 @@ function makeControl(
 function makeTimed(
   base: Base,
   { trimmed, kept, memory }: Replication,
-  { proposer, reads, callers, leases, succession, agreement }: Requests,
+  { proposer, reads, callers, leases, succession, agreement, rules }: Requests,
   {
     initialAuth,
     withheld,
@@ -373,6 +377,7 @@ function makeTimed(
     [finder, 'runs'],
     [stalls, 'runs'],
     [agreement, 'runs'],
+    [rules, 'waits'],
     [trimmed, 'runs'],
     [kept, 'runs'],
     // The memory budget resizes its pools before the disk watch reads them.
@@ -459,7 +464,7 @@ function makeLoop(
 function makeInbox(
   base: Base,
   { proposals, memory, transfer }: Replication,
-  { leases, succession, traffic }: Requests,
+  { leases, succession, traffic, rules }: Requests,
   { changes, removal, inspector, reconciler, jobs, backup, placement, transfers }: Control,
   { ticker }: Timed,
 ): PeerInbox {
@@ -473,6 +478,7 @@ function makeInbox(
     jobs,
     backup,
     traffic,
+    rules,
     placement,
     transfers,
   });

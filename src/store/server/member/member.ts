@@ -10,7 +10,14 @@ import type {
   TxnRequest,
   UsageRequest,
 } from '../../../base/wire/index.js';
-import { AlarmRequest, InternalKind, LeaseGrantRequest, LeaseRevokeRequest, OpKind } from '../../../base/wire/index.js';
+import {
+  AlarmRequest,
+  encodeTxnRequest,
+  InternalKind,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  OpKind,
+} from '../../../base/wire/index.js';
 import type { DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult, WatchHub } from '../../mvcc/index.js';
 import { isTxnReadonly, isTxnSerializable } from '../../mvcc/index.js';
 import type {
@@ -26,6 +33,7 @@ import type {
   MemberInfo,
   MemberLimits,
   PrefixQuotasApi,
+  RulesApi,
   SnapshotFile,
   StatusInfo,
   TrafficApi,
@@ -71,6 +79,16 @@ import {
   txnLeaseEndBytes,
 } from '../requests/write-size.js';
 import type { UsageReads } from '../requests/usage-reads.js';
+import type { ClusterRules } from '../rules/cluster-rules.js';
+import {
+  Contact,
+  contactOfDelete,
+  contactOfKey,
+  contactOfTxn,
+  joiningDelete,
+  joiningTxn,
+  splitDeletes,
+} from '../rules/reserved-keys.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -92,6 +110,7 @@ export interface MemberServices {
   readonly gate: AuthGate;
   readonly authCalls: AuthApi;
   readonly traffic: TrafficApi;
+  readonly rules: ClusterRules;
   readonly quotas: PrefixQuotas;
   readonly quotaGate: PrefixQuotaGate;
   readonly proposer: Proposer;
@@ -243,6 +262,10 @@ export class Member implements MemberApi, MemberEvents {
     return this.#services.traffic;
   }
 
+  get rules(): RulesApi {
+    return this.#services.rules;
+  }
+
   get quotas(): PrefixQuotasApi {
     return this.#services.quotas;
   }
@@ -257,6 +280,37 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
+    if (contactOfKey(req.key) === Contact.NONE) this.#put(req, raw, ctx, done);
+    else this.#gate.asRoot(ctx, done, () => this.#put(req, raw, ctx, done));
+  }
+
+  deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
+    const contact = contactOfDelete(req);
+    if (contact === Contact.WRITES) this.#gate.asRoot(ctx, done, () => this.#deleteRange(req, raw, ctx, done));
+    else if (contact === Contact.NONE || !this.#services.rules.hasKeys) this.#deleteRange(req, raw, ctx, done);
+    else {
+      const txn = { compare: [], success: [{ kind: OpKind.DELETE_RANGE, request: req }], failure: [] };
+      this.#splitTxn(txn, ctx, joiningDelete(txn, done));
+    }
+  }
+
+  txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
+    const contact = contactOfTxn(req);
+    if (contact === Contact.NONE) return this.#txn(req, raw, ctx, done);
+    const go = (): void => {
+      if (contact & Contact.COVERS && this.#services.rules.hasKeys) this.#splitTxn(req, ctx, joiningTxn(req, done));
+      else this.#txn(req, raw, ctx, done);
+    };
+    if (contact & Contact.WRITES) this.#gate.asRoot(ctx, done, go);
+    else go();
+  }
+
+  #splitTxn(req: TxnRequest, ctx: CallContext, done: Completion<TxnResult>): void {
+    const split = splitDeletes(req);
+    this.#txn(split, encodeTxnRequest(split), ctx, done);
+  }
+
+  #put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
     if (!this.#fitsLater(leaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     const cost = this.config.compactNearQuota ? putCost(req) : 0;
     if (!this.#services.quotas.hasRules) return this.#proposer.propose(InternalKind.PUT, raw, done, ctx, cost);
@@ -264,12 +318,12 @@ export class Member implements MemberApi, MemberEvents {
     this.#services.quotaGate.propose({ kind: InternalKind.PUT, body: raw, txn, ctx, cost }, done);
   }
 
-  deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
+  #deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
     if (!this.#fits(deleteBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     this.#proposer.propose(InternalKind.DELETE_RANGE, raw, done, ctx);
   }
 
-  txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
+  #txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
     if (!this.#fits(txnBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     if (!isTxnReadonly(req)) {

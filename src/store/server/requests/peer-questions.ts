@@ -37,6 +37,7 @@ export interface PeerQuestionsParts {
   readonly placement: Placement;
   readonly transfers: Transfers;
   readonly traffic: ClusterTraffic;
+  readonly rules: { onRequest: RequestHandlers['rules'] };
   readonly backup: { onRequest(from: bigint, status: object, reply: PeerResponder<object>): void } | null;
 }
 
@@ -59,6 +60,7 @@ const IN_QUARANTINE: Readonly<Record<RequestKind, 'serves' | 'ERR_NOT_LEADER' | 
   'conf-change': 'ERR_NOT_TAKEN',
   'member-promote': 'ERR_NOT_LEADER',
   rejoin: 'ERR_NOT_LEADER',
+  quota: 'ERR_CORRUPT',
   // Peers need these responses to find each other, and to judge this member.
   members: 'serves',
   'state-hashes': 'serves',
@@ -67,6 +69,7 @@ const IN_QUARANTINE: Readonly<Record<RequestKind, 'serves' | 'ERR_NOT_LEADER' | 
   backup: 'serves',
   traffic: 'serves',
   limit: 'serves',
+  rules: 'serves',
   probe: 'serves',
   echo: 'serves',
   'links-changed': 'serves',
@@ -114,8 +117,11 @@ export class PeerQuestions {
       'state-hashes': (request, reply, from) =>
         config.trial ? reply(NO_HASH, null) : jobs.divergence.onStateHashes(request, reply, from),
       diverged: (request, reply, from) => jobs.divergence.onDiverged(request, reply, from),
-      traffic: (request, reply, from) => traffic.onRequest(from, () => traffic.report(request.sort), reply),
-      limit: ({ request }, reply, from) => traffic.onRequest(from, () => traffic.limit(Buffer.from(request)), reply),
+      traffic: (request, reply, from) => traffic.onRequest(from, (cb) => cb(traffic.report(request.sort)), reply),
+      limit: ({ request, isSpread }, reply, from) =>
+        traffic.onRequest(from, (cb) => cb(traffic.limit(isSpread === true ? null : Buffer.from(request))), reply),
+      quota: ({ max }, reply, from) => traffic.onRequest(from, (cb) => traffic.quota(max, cb), reply),
+      rules: (request, reply, from) => parts.rules.onRequest(request, reply, from),
       backup: (status, reply, from) =>
         backup === null ? reply(unknownRequest('backup'), null) : backup.onRequest(from, status, reply),
     };

@@ -26,6 +26,7 @@ export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
     alarms: () => [],
     admits: () => true,
     traffic: {},
+    rules: { watchLimits: () => {} },
     ...over,
   } as MemberApi;
 }

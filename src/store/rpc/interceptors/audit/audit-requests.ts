@@ -8,6 +8,7 @@ import type {
   EnumTable,
   LeaderKey,
   Permission,
+  PrefixQuota,
   PutRequest,
   RangeRequest,
   Rpc,
@@ -49,6 +50,13 @@ const plain: Rule<Plain> = (line, name, value) => {
 
 const hexId: Rule<bigint> = (line, name, id) => {
   if (id !== 0n) line[name] = id.toString(16);
+};
+
+const quotas: Rule<PrefixQuota[]> = (line, name, list) => {
+  if (list.length === 0) return;
+  line[name] = list.map(({ pattern, bytes, keys, bytesPerSecond }) => {
+    return { pattern, bytes: bytes?.max, keys: keys?.max, bytes_per_second: bytesPerSecond?.max };
+  });
 };
 
 /** For values, passwords and their hashes. */
@@ -246,5 +254,6 @@ export const DESCRIBERS: ReadonlyMap<unknown, Describe<never>> = new Map([
     BackupNow: {},
     CheckRestart: {},
     Limit: { set: plain, remove: plain, seconds: plain },
+    Quota: { set: quotas, remove: plain, limit: plain },
   }),
 ]);

@@ -1,19 +1,13 @@
 import type { LimitedClient, LimitRule } from '../../../../base/store/client-limits.js';
-import { clientText, LIMITS_MAX } from '../../../../base/store/client-limits.js';
+import { clientText } from '../../../../base/store/client-limits.js';
 import type { Clock, TimerHandle, Timers } from '../../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../../base/util/interfaces/log.js';
 import type { ClientLimit } from '../../../../base/wire/index.js';
+import type { TimedLimit } from '../../../server/index.js';
 import { Limit } from './limit.js';
 
 /** Longest delay of the timer that expires limits, in ms. For a later expiry, the timer is set again. */
 const TIMER_MS_MAX = 3_600_000;
-
-export interface LimitChange {
-  readonly set: readonly LimitRule[];
-  readonly remove: readonly LimitedClient[];
-  /** Time after which the new limits end. */
-  readonly seconds: number;
-}
 
 export interface LimitsEnv {
   readonly clock: Pick<Clock, 'now'>;
@@ -21,10 +15,7 @@ export interface LimitsEnv {
   readonly log: Logger;
 }
 
-/**
- * This member's limits, which live in its memory alone. A temporary limit overrides its client's configured limit
- * (--client-limits) until it ends.
- */
+/** The limits in force at this member. A temporary limit overrides its client's configured limit (--client-limits) until it ends. */
 export class LimitTable {
   /** Called after the limits in force have changed. */
   onChanged: () => void = () => {};
@@ -58,25 +49,29 @@ export class LimitTable {
     return [...user.values(), ...address.values()].map((limit) => limit.describe(now));
   }
 
-  /** @returns false, and changes nothing, if there would be more than LIMITS_MAX temporary limits */
-  maybeChange({ set, remove, seconds }: LimitChange): boolean {
-    if (set.length === 0 && remove.length === 0) return true;
+  /** Replaces the temporary limits. A limit that stays keeps its tokens and its count. */
+  setTemporary(limits: readonly TimedLimit[]): void {
     const { clock, log } = this.#env;
     const now = clock.now();
-    const changed = new Map(this.#temporary);
-    const removed = remove.map(clientText).filter((client) => changed.delete(client));
-    for (const rule of set) changed.set(clientText(rule), new Limit(rule, now, now + 1000 * seconds));
-    if (changed.size > LIMITS_MAX) return false;
-    for (const client of removed) log.info('removed the limit on a client', { client });
-    for (const rule of set)
-      log.info('set a limit on a client', {
-        client: clientText(rule),
-        'calls-per-second': rule.callsPerSecond,
-        seconds,
-      });
-    this.#temporary = changed;
+    const before = this.#temporary;
+    if (before.size === 0 && limits.length === 0) return;
+    this.#temporary = new Map();
+    for (const { rule, endsAt } of limits) {
+      const client = clientText(rule);
+      let limit = before.get(client);
+      if (limit?.rule !== rule) {
+        limit = new Limit(rule, now, endsAt);
+        const seconds = Math.round((endsAt - now) / 1000);
+        log.info('set a limit on a client', { client, 'calls-per-second': rule.callsPerSecond, seconds });
+      }
+      limit.endsAt = endsAt;
+      this.#temporary.set(client, limit);
+    }
+    for (const [client, { endsAt }] of before) {
+      if (this.#temporary.has(client)) continue;
+      log.info(endsAt > now ? 'removed the limit on a client' : 'the limit on a client has ended', { client });
+    }
     this.#enforce();
-    return true;
   }
 
   stop(): void {

@@ -51,7 +51,7 @@ export class TokenBucket {
 export class Limit {
   readonly rule: LimitRule;
   /** Expiry in ms on the monotonic clock. Infinity for a limit from --client-limits, which keelctl shows as `standing`. */
-  readonly endsAt: number;
+  endsAt: number;
   /** Logins have their own bucket, so that a flood of other calls cannot keep the client from getting an auth token. */
   readonly buckets: { readonly call: TokenBucket; readonly login: TokenBucket };
   readonly status: LimitedStatus;
