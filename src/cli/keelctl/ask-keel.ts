@@ -7,12 +7,14 @@ import type { Context } from '../common/context.js';
  * Makes a call that only Keel has, and that may be repeated, at the first endpoint that knows it. In a mixed cluster, some
  * endpoints are etcd's.
  * @param command names the command in the error if no endpoint does
+ * @param lacking names the servers that do not know the call
  */
 export async function askKeel<Req, Res>(
   context: Context,
   rpc: Rpc<Req, Res>,
   request: Input<Req>,
   command: string,
+  lacking = 'etcd',
 ): Promise<Res> {
   const { caller } = context.client;
   const bytes = rpc.request.encode(request);
@@ -29,5 +31,5 @@ export async function askKeel<Req, Res>(
     }
   }
   const others = unreachable.size === 0 ? '' : `; there is no response from ${[...unreachable].join(', ')}`;
-  throw new Fail(Exit.BAD_FEATURE, `${command} needs Keel, and this server is etcd${others}`);
+  throw new Fail(Exit.BAD_FEATURE, `${command} needs Keel, and this server is ${lacking}${others}`);
 }

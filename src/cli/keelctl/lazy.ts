@@ -142,7 +142,7 @@ export const LIMIT: Command = {
       use: 'set [options] <user:NAME=CALLS | address:IP=CALLS>...',
       args: between(1, Infinity, 'limit set needs a limit, such as user:ann=100 or address:10.0.0.7=0'),
       short: 'Limits the requests per second of clients at each member; 0 also ends their streams',
-      long: 'Requests beyond a limit are rejected with "too many requests". Creating a watch counts as a request. Lease renewals and health probes are exempt. A member forgets these limits when it restarts.',
+      long: 'Requests beyond a limit are rejected with "too many requests". Creating a watch counts as a request. Lease renewals and health probes are exempt. The limits are stored in the cluster, and so outlast a restart.',
       flags: [flag('for', 'duration', '1h', 'Time after which the limits end')],
       run: lazy(async () => (await import('./limit/run.js')).runLimitSet),
     },
@@ -159,6 +159,46 @@ export const LIMIT: Command = {
       short: 'Removes the limits that were set on clients',
       long: "A permanent limit from a member's --client-limits stays. To lift it for a while, set a higher one.",
       run: lazy(async () => (await import('./limit/run.js')).runLimitRemove),
+    },
+  ],
+};
+
+export const QUOTA: Command = {
+  name: 'quota',
+  use: 'quota <subcommand>',
+  short: 'Bounds the size, the keys and the rate of writes of a prefix',
+  long: 'Acts on all members at once, and is stored in the cluster. Needs Keel, and the role root if authentication is on.',
+  isOwn: true,
+  commands: [
+    {
+      name: 'set',
+      use: 'set [options] <prefix>',
+      args: {
+        ...between(1, 1, "quota set needs one prefix, such as /registry/events/ or, in quotes, '/tenants/*/'"),
+        bytesAt: [0],
+      },
+      short: 'Sets the quota of a prefix, or of each prefix that a pattern matches',
+      long: "A * before a slash stands for one segment, so '/tenants/*/' gives each tenant its own quota. The command replaces all bounds of the prefix: one that is left out does not apply.",
+      flags: [
+        flag('bytes', 'string', '', 'Maximum size of the keys and values, such as 100MB or 1GiB'),
+        flag('keys', 'string', '', 'Maximum number of keys'),
+        flag('bytes-per-second', 'string', '', 'Maximum rate of writes, such as 500kB'),
+      ],
+      run: lazy(async () => (await import('./quota/run.js')).runQuotaSet),
+    },
+    {
+      name: 'list',
+      use: 'list [options]',
+      short: 'Lists the quotas, and the use of the prefixes that are nearest to theirs',
+      flags: [flag('limit', 'int', '20', 'Number of prefixes whose use is listed')],
+      run: lazy(async () => (await import('./quota/run.js')).runQuotaList),
+    },
+    {
+      name: 'remove',
+      use: 'remove <prefix>...',
+      args: { ...between(1, Infinity, 'quota remove needs a prefix, as it was given to quota set'), bytesAt: [0] },
+      short: 'Removes the quotas of prefixes or patterns',
+      run: lazy(async () => (await import('./quota/run.js')).runQuotaRemove),
     },
   ],
 };

@@ -15,7 +15,7 @@ import { DIFF, HISTORY, UNDO } from './history/commands.js';
 import { COMPACTION, DEL, GET, PUT } from './kv/kv.js';
 import { TXN } from './kv/txn.js';
 import { WATCH } from './kv/watch.js';
-import { CHECK, ELECT, LIMIT, LOCK, LS, MAKE_MIRROR, TOP, USAGE } from './lazy.js';
+import { CHECK, ELECT, LIMIT, LOCK, LS, MAKE_MIRROR, QUOTA, TOP, USAGE } from './lazy.js';
 import { LEASE } from './lease/lease.js';
 import { EXPORT, IMPORT } from './transfer/commands.js';
 
@@ -47,6 +47,7 @@ const GROUPS = {
     DOWNGRADE,
     ENDPOINT,
     LIMIT,
+    QUOTA,
     MOVE_LEADER,
     MEMBER,
     SNAPSHOT,

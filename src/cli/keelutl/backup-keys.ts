@@ -8,7 +8,7 @@ import type { KeyValue } from '../../base/wire/index.js';
 import type { KeelClient } from '../../client/index.js';
 import { KeelError, Op } from '../../client/index.js';
 import { writeIfUnchanged } from '../../tools/keys/guard.js';
-import { rangeOfPrefix } from '../../tools/keys/ranges.js';
+import { isUnaskedRule, rangeOfPrefix } from '../../tools/keys/ranges.js';
 import { keysOf, withState } from '../../tools/offline/backup-state.js';
 import { badArgs, Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Io } from '../../tools/terminal/io.js';
@@ -66,7 +66,7 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
     const job = { io, target, folder: join(scratchFolder(io), 'keelutl-'), interrupted: REST };
     await withBackup(context, args[0]!, (backup) =>
       withState(backup, job, async (replica, { revision, time }) => {
-        const counts = await restoreAll(context, keysOf(replica, rangeOfPrefix(prefix)), choices);
+        const counts = await restoreAll(context, keysBelow(replica, prefix), choices);
         const state = `revision ${revision} (${isoTime(time)})`;
         if (counts.size === 0) throw new Fail(Exit.ERROR, `${state} has no key with the prefix ${shownName(prefix)}`);
         const summary = Object.entries(OUTCOMES).flatMap(([outcome, words]) =>
@@ -78,6 +78,10 @@ export async function runRestoreKeys(context: Context, args: string[]): Promise<
   } finally {
     await context.close();
   }
+}
+
+function* keysBelow(replica: Parameters<typeof keysOf>[0], prefix: string): Generator<KeyValue> {
+  for (const kv of keysOf(replica, rangeOfPrefix(prefix))) if (!isUnaskedRule(kv.key, prefix)) yield kv;
 }
 
 /** Returns the temporary folder, or the working directory if that is read-only. In the image, that directory is the data volume. */

@@ -1,3 +1,4 @@
+import { RESERVED_PREFIX } from '../../base/store/quota-rules.js';
 import type { KeySpan } from '../../client/messages/bytes.js';
 import { bytePrefixEnd } from '../../client/messages/bytes.js';
 
@@ -18,6 +19,14 @@ export function rangeOfKey(key: string): KeyRange {
 
 export function contains({ start, end }: KeyRange, key: string): boolean {
   return start <= key && (end === null || key < end);
+}
+
+/**
+ * Whether a key holds a limit or a quota, and the user has not asked for such keys by their prefix. A command that copies keys leaves
+ * these out: they belong to their cluster, and only root may write them.
+ */
+export function isUnaskedRule(key: string, prefix: string): boolean {
+  return key.startsWith(RESERVED_PREFIX) && !prefix.startsWith(RESERVED_PREFIX);
 }
 
 export function rangeOf(key: string, rangeEnd: string): KeyRange {

@@ -1,5 +1,6 @@
 /** Decides what an undo does with each key. Nothing here writes to the cluster. */
 import { TextSet } from '../../base/util/collections/text-map.js';
+import { RESERVED_PREFIX } from '../../base/store/quota-rules.js';
 import type { KeyValue } from '../../base/wire/index.js';
 import { isObject } from './objects/stored-object.js';
 import type { Action, Step } from './plan.js';
@@ -62,7 +63,8 @@ function planned(
   objection: Action | null,
 ): Planned {
   const action = (): Action => {
-    if (isSame(old, current)) return 'unchanged';
+    // Only `keelctl limit` and `keelctl quota` change their keys: the members would replace an older value at once.
+    if (isSame(old, current) || key.startsWith(RESERVED_PREFIX)) return 'unchanged';
     if (objection === 'conflict' || objection === 'skipped') return objection;
     if (old?.lease || current?.lease) return 'leased';
     if (old === undefined) return objection ?? 'delete';

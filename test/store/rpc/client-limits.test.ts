@@ -79,7 +79,7 @@ async function addUsers(caller: RawClient, names: string[]): Promise<void> {
   for (const name of ['root', ...names]) await caller.login(name, name);
 }
 
-test('a limit holds at all members without the log, and a member that is down or was restarted has none', async () => {
+test('a limit holds at all members, also at one that was down or was restarted', async () => {
   const members = useMembers();
   const urls = (await freePorts(3)).map((port) => [`http://127.0.0.1:${port}`]);
   const initialCluster = urls.map((peerUrls, i) => ({ name: `m${i}`, peerUrls }));
@@ -107,7 +107,7 @@ test('a limit holds at all members without the log, and a member that is down or
     { client: 'address:127.0.0.1', calls_per_second: 0, refused: 1 },
   ];
   expect(JSON.parse((await ctl(first, 'limit', 'list', '-w', 'json')).out)).toMatchObject({
-    members: [{ name: 'm0', limits }, { limits }, { name: 'm2', limits: [] }],
+    members: [{ name: 'm0', limits }, { limits }, { name: 'm2', limits: limits.map(({ client }) => ({ client })) }],
   });
   expect((await ctl(first, 'top')).out).toMatch(/\n +m1 +0 +\d+m\d+s +1 +address:127\.0\.0\.1\n/);
   await ctl(first, 'limit', 'remove', 'address:127.0.0.1');
@@ -138,6 +138,7 @@ test('a limit of 0 refuses every rpc, as gRPC and as JSON, except revokes, renew
     Keel.Batch,
     Keel.Top,
     Keel.Limit,
+    Keel.Quota,
   ];
   expect(RPCS.filter((_, i) => passed[i]).map(shortNameOf)).toEqual(exempt.map(shortNameOf));
   expect((await ctl(url, 'endpoint', 'health')).code).toBe(0);
@@ -334,7 +335,7 @@ test('limit names the members that run etcd', needs('etcd', 'keel-previous'), as
   const set = () => ctl(cluster.endpoints.join(','), 'limit', 'set', 'user:ann=5');
   await expect.poll(set).toMatchObject({
     code: 1,
-    out: expect.stringMatching(/m3 +5 .*user:ann\n$/),
-    err: expect.stringMatching(/m1 .*: it runs etcd\n$/),
+    out: expect.stringMatching(/m2 +5 .*user:ann\n.*m3 +5 .*user:ann\nThe change is stored in the cluster.\n$/),
+    err: expect.stringMatching(/m2 runs an older Keel, which forgets .*\n.*m1 .*: it runs etcd\n$/),
   });
 });

@@ -95,6 +95,6 @@ export function runKeelctlProgram(run: CtlRun, untilMs = PATIENCE_MS): Promise<C
 /** Removes the lines of a help text or of suggestions that name a command or a flag which only keelctl has. */
 export function withoutOwnCommands(text: string): string {
   return text
-    .replace(/^( {2}|\t)(backup|diff|export|history|import|limit|ls|top|undo|usage|versions)( {2,}.*)?\n/gm, '')
+    .replace(/^( {2}|\t)(backup|diff|export|history|import|limit|ls|quota|top|undo|usage|versions)( {2,}.*)?\n/gm, '')
     .replace(/^ +--(ttl string|if-missing|if-mod-rev uint) .*\n/gm, '');
 }

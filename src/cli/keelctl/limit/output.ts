@@ -7,7 +7,8 @@ import type { Output, Rows } from '../../common/printers/output.js';
 export const LIMIT_OUTPUT: Output<LimitResponse> = {
   simple: ({ members }) => `${columnLines(limitRows(members)).join('\n')}\n`,
   rows: ({ members }) => limitRows(members),
-  json: ({ members }) => terminalSafeJson({ members: members.map(memberJson) }),
+  json: ({ members, stored, whyNotStored }) =>
+    terminalSafeJson({ members: members.map(memberJson), stored, ...(!stored && { why_not_stored: whyNotStored }) }),
 };
 
 /** Has a row for each limit of each member, and one for a member that has none. */

@@ -1,5 +1,6 @@
 import { quote } from '../../../base/go/quote.js';
 import { TextSet } from '../../../base/util/collections/text-map.js';
+import { RESERVED_PREFIX } from '../../../base/store/quota-rules.js';
 import type { KeelClient } from '../../../client/index.js';
 import { errorText } from '../../common/context.js';
 
@@ -31,7 +32,10 @@ export class ExtraKeys {
     try {
       for (let from = start; ; ) {
         const { kvs, more } = await this.#destination.get(from, options);
-        for (const { key } of kvs) if (!expected.has(key.toString('latin1'))) this.#note(key);
+        for (const { key } of kvs) {
+          const name = key.toString('latin1');
+          if (!expected.has(name) && !name.startsWith(RESERVED_PREFIX)) this.#note(key);
+        }
         if (!more) return;
         from = Buffer.concat([kvs.at(-1)!.key, Buffer.alloc(1)]);
       }

@@ -1,6 +1,7 @@
 import type { KeelClient, TxnSpec } from '../../../client/index.js';
 import { Op } from '../../../client/index.js';
 import { bytePrefixEnd } from '../../../client/messages/bytes.js';
+import { isUnaskedRule } from '../../../tools/keys/ranges.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { keyOf } from '../../../tools/terminal/raw-text.js';
 import type { Context } from '../../common/context.js';
@@ -37,6 +38,7 @@ async function mirror({ client, flags, io }: Context, to: KeelClient, counted: {
   const rename = (key: Buffer): Buffer =>
     Buffer.from(replacement + key.toString('latin1').slice(prefix.length), 'latin1');
   const range = { key: prefix === '' ? '\0' : prefix, end: prefix === '' ? '\0' : bytePrefixEnd(prefix) };
+  const isMirrored = ({ kv }: { kv: { key: Buffer } }): boolean => !isUnaskedRule(kv.key.toString('latin1'), prefix);
   const untimed = { timeoutMs: 0 };
   let revision = Math.max(0, flags.int('rev') - 1);
   if (revision === 0) {
@@ -56,6 +58,7 @@ async function mirror({ client, flags, io }: Context, to: KeelClient, counted: {
       );
       searchStart = searchEnd;
       for (const kv of kvs) {
+        if (!isMirrored({ kv })) continue;
         await to.put(rename(kv.key), kv.value, untimed);
         counted.keys++;
       }
@@ -74,7 +77,7 @@ async function mirror({ client, flags, io }: Context, to: KeelClient, counted: {
       if (ops.length > 0) await to.txn({ success: ops }, untimed);
       ops = [];
     };
-    for (const { type, kv } of events) {
+    for (const { type, kv } of events.filter(isMirrored)) {
       // Keeps the changes of a revision in one transaction, within the limit of operations.
       if ((last !== 0 && kv.modRevision > last) || ops.length === opsMax) await commit();
       last = kv.modRevision;

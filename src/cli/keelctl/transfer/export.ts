@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { KeyValue } from '../../../base/wire/index.js';
 import { KeyReader } from '../../../tools/keys/key-reader.js';
 import type { KeyRange } from '../../../tools/keys/ranges.js';
-import { rangeOfPrefix } from '../../../tools/keys/ranges.js';
+import { isUnaskedRule, rangeOfPrefix } from '../../../tools/keys/ranges.js';
 import { hasCode } from '../../../tools/keys/retry.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import { Progress } from '../../../tools/terminal/progress.js';
@@ -57,6 +57,7 @@ async function writeKeys(
   let text = '';
   try {
     for await (const kv of keys.scan(range, revision)) {
+      if (isUnaskedRule(kv.key, range.start)) continue;
       if (kv.lease !== 0n && !includesLeased) {
         leased++;
         continue;
