@@ -40,7 +40,7 @@ async function flood(server: ApiServer): Promise<void> {
     return response.body;
   };
   await must(201, 'POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', CRD);
-  await until('widgets are served', async () => (await server.call('GET', WIDGETS)).status === 200);
+  await until(async () => (await server.call('GET', WIDGETS)).status === 200, 'widgets are served');
   const created: string[] = [];
   const rejections: { status: number; body: { message: string } }[] = [];
   let isFlooding = true;
@@ -52,7 +52,7 @@ async function flood(server: ApiServer): Promise<void> {
     }
   });
   try {
-    await until('the quota is full', () => rejections.length > 100);
+    await until(() => rejections.length > 100, 'the quota is full');
     const full = [...created];
     let lease = await must(201, 'POST', LEASES, { metadata: { name: 'holder' } });
     for (let i = 0; i < 100; i++) {
@@ -70,7 +70,7 @@ async function flood(server: ApiServer): Promise<void> {
       await must(200, 'PUT', path, { ...widget, metadata: { ...widget.metadata, finalizers: [] } });
       await must(404, 'GET', path);
     }
-    await until('creates resume', () => created.length > 1.9 * full.length);
+    await until(() => created.length > 1.9 * full.length, 'creates resume');
     for (const { body } of rejections) match(body.message, /quota exceeded: "\/registry\/example.com\/widgets\/"/);
     const { status, body } = rejections[0]!;
     console.log(
