@@ -1,7 +1,7 @@
 /** `npm run suite -- tenants`: three tenants run away under quotas, and a fourth must notice nothing. */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert';
 import { randomBytes } from 'node:crypto';
-import { KeelClient, KeelError } from '../../src/client/index.js';
+import { KeelClient, KeelError, Op } from '../../src/client/index.js';
 import { runKeelctl } from '../support/programs/ctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { sleep } from '../support/servers/member-process.js';
@@ -20,11 +20,13 @@ const HISTORY_MS = 600_000;
 /** By the manual's rule, the four tenants may take 4 * (2.5 * 2 MB + 1800 * 22 kB) = 178 MB. */
 const QUOTA = ['--bytes=2MB', '--bytes-per-second=22kB'];
 
+type Entry = [key: string, value: Buffer | string];
 const large = randomBytes(50_000);
-const RUNAWAYS: Record<string, (n: number) => [key: string, value: Buffer | string]> = {
-  large: (n) => [`${n}`, large],
-  tiny: (n) => [n.toString(36), ''],
-  overwrite: () => ['key', large],
+const RUNAWAYS: Record<string, (n: number) => Entry[]> = {
+  large: (n) => [[`${n}`, large]],
+  // Single puts would stay below the rate on a busy machine.
+  tiny: (n) => Array.from({ length: 100 }, (_, i) => [(100 * n + i).toString(36), '']),
+  overwrite: () => [['key', large]],
 };
 
 const cluster = await Cluster.start({ flags: ['--quota-backend-bytes=200000000', '--adaptive-compaction'] });
@@ -37,9 +39,10 @@ const ctl = async (...words: string[]): Promise<string> => {
 
 /** Counts the outcomes of each tenant's writes. */
 const outcomes: Record<string, Record<string, number>> = {};
-async function put(client: KeelClient, tenant: string, key: string, value: Buffer | string): Promise<number> {
+async function put(client: KeelClient, tenant: string, entries: Entry[]): Promise<number> {
   const counts = (outcomes[tenant] ??= {});
-  const result = await client.put(`/tenants/${tenant}/${key}`, value).catch((err: KeelError) => err);
+  const success = entries.map(([key, value]) => Op.put(`/tenants/${tenant}/${key}`, value));
+  const result = await client.txn({ success }).catch((err: KeelError) => err);
   const outcome = result instanceof KeelError ? result.code : 'ok';
   counts[outcome] = (counts[outcome] ?? 0) + 1;
   return result instanceof KeelError ? 0 : result.header.revision;
@@ -51,13 +54,13 @@ try {
   let n = 0;
   const floods = Object.entries(RUNAWAYS).flatMap(([tenant, next]) =>
     clients.map(async (client) => {
-      while (Date.now() < until) await put(client, tenant, ...next(n++));
+      while (Date.now() < until) await put(client, tenant, next(n++));
     }),
   );
   const written: { at: number; ms: number; revision: number }[] = [];
   while (Date.now() < until) {
     const at = Date.now();
-    const revision = await put(clients[written.length % 3]!, 'good', 'key', `${at}`);
+    const revision = await put(clients[written.length % 3]!, 'good', [['key', `${at}`]]);
     written.push({ at, ms: Date.now() - at, revision });
     await sleep(100);
   }
