@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { QuotaResponse } from '../../../../src/base/wire/index.js';
 import { AlarmAction, AlarmType, Keel, KV, Maintenance, PrefixQuota } from '../../../../src/base/wire/index.js';
 import type { SimNode } from '../../../../src/sim/env/node.js';
+import { check } from '../../../support/vitest/fc.js';
 import { AccessCluster, succeeded } from '../../auth/support/access-cluster.js';
 import { del, put, range } from '../../mvcc/support/requests.js';
 
@@ -305,7 +306,7 @@ test('after any changes and faults, all members enforce what is stored, which is
     { weight: 4, arbitrary: fc.record({ do: fc.constantFrom('cut', 'restart', 'ahead', 'behind', 'delete'), node }) },
     { weight: 3, arbitrary: fc.record({ do: fc.constantFrom('heal', 'wait'), node }) },
   );
-  fc.assert(
+  check(
     fc.property(fc.nat(), fc.array(step, { minLength: 5, maxLength: 16 }), (seed, steps) => {
       const cluster = new RulesCluster(seed);
       /** The values that each quota may have in the end. */
@@ -343,6 +344,6 @@ test('after any changes and faults, all members enforce what is stored, which is
       cluster.restartAll();
       expect([...allowed.keys()].map((name) => cluster.enforced(name))).toEqual(inForce);
     }),
-    { numRuns: 15 },
+    { runs: 15 },
   );
 });

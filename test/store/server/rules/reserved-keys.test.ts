@@ -13,6 +13,7 @@ import {
   PermissionType,
   PrefixQuota,
 } from '../../../../src/base/wire/index.js';
+import { check } from '../../../support/vitest/fc.js';
 import { AccessCluster } from '../../auth/support/access-cluster.js';
 import { perm } from '../../auth/support/story.js';
 import { compare, del, opDel, opPut, opRange, opTxn, put, range, txn } from '../../mvcc/support/requests.js';
@@ -102,7 +103,7 @@ test('a delete that covers the reserved keys leaves them, and has the response t
           : field,
     );
   const anyRequest = fc.oneof(anyDelete, anyTxn).filter((request) => !isWithin(request));
-  fc.assert(
+  check(
     fc.property(anyRequest, (request) => {
       const [expected, actual] = [plain, ruled].map((cluster) => {
         cluster.admin(KV.Txn, txn({ success: KEYS.map((key) => opPut(key, key)) }));
@@ -110,7 +111,7 @@ test('a delete that covers the reserved keys leaves them, and has the response t
       });
       expect(actual).toBe(expected);
     }),
-    { numRuns: 150 },
+    { runs: 150 },
   );
   expect(ruled.admin(KV.Range, range({ key: KEY })).kvs).toMatchObject([{ modRevision: 2 }]);
 });
