@@ -158,7 +158,7 @@ test('export, make-mirror and undo leave the keys of limits and quotas alone', a
   await ctl(from, 'put', 'a', 'new');
   expect((await ctl(from, 'export', '')).out).not.toContain('__keel');
   expect((await ctl(from, 'export', '__keel/')).out).toContain(KEY);
-  expect(await ctl(from, 'undo', '', '--prefix', '--to=2', '--delete-newer', '--yes')).toMatchObject({ code: 0 });
+  expect(await ctl(from, 'undo', '2..4', '--yes')).toMatchObject({ code: 0 });
   expect(JSON.parse((await ctl(from, 'get', '', '--prefix', '-w=json')).out).kvs).toMatchObject([
     { mod_revision: 3 },
     { value: btoa('old') },
