@@ -1,8 +1,8 @@
 import type { LimitedClient, LimitRule } from '../../base/store/client-limits.js';
 import type { CostMeter } from '../../base/store/cost-meter.js';
-import type { TxnLimits } from '../../base/wire/index.js';
 import type { QuotaResource, QuotaRule, QuotaUse } from '../../base/store/quota-rules.js';
 import type { Ranking } from '../../base/store/usage.js';
+import type { TxnLimits } from '../../base/wire/index.js';
 import type { Login } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';

@@ -1,6 +1,7 @@
 /** Decides what an undo does with each key. Nothing here writes to the cluster. */
-import { TextSet } from '../../base/util/collections/text-map.js';
+
 import { RESERVED_PREFIX } from '../../base/store/quota-rules.js';
+import { TextSet } from '../../base/util/collections/text-map.js';
 import type { KeyValue } from '../../base/wire/index.js';
 import { isObject } from './objects/stored-object.js';
 import type { Action, Step } from './plan.js';

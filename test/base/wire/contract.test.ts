@@ -118,7 +118,7 @@ describe('the service table matches proto/', () => {
       return `${rpc.path} ${up}${rpc.request.name} ${down}${rpc.response.name}`;
     });
     expect(ours.sort()).toEqual(described.sort());
-    expect(ours).toHaveLength(58);
+    expect(ours).toHaveLength(59);
   });
 
   test('and has unique paths, by which rpcs are found', () => {

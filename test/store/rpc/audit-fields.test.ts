@@ -1,7 +1,16 @@
 /** The fields of each request, as the codecs list them, against the line of the audit log. */
 import { expect, test } from 'vitest';
 import type { AnyCodec, NamedField, Rpc } from '../../../src/base/wire/index.js';
-import { Auth, Keel, KV, Maintenance, RPCS, shortNameOf, Watch, WatchCreateRequest } from '../../../src/base/wire/index.js';
+import {
+  Auth,
+  Keel,
+  KV,
+  Maintenance,
+  RPCS,
+  shortNameOf,
+  Watch,
+  WatchCreateRequest,
+} from '../../../src/base/wire/index.js';
 import { detailsOf } from '../../../src/store/rpc/interceptors/audit/audit-fields.js';
 
 const SECRETS = ['value', 'password', 'hashedPassword'];

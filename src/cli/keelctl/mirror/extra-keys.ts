@@ -1,6 +1,6 @@
 import { quote } from '../../../base/go/quote.js';
-import { TextSet } from '../../../base/util/collections/text-map.js';
 import { RESERVED_PREFIX } from '../../../base/store/quota-rules.js';
+import { TextSet } from '../../../base/util/collections/text-map.js';
 import type { KeelClient } from '../../../client/index.js';
 import { errorText } from '../../common/context.js';
 

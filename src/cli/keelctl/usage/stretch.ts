@@ -1,5 +1,6 @@
 import type { Group } from '../../../base/store/usage.js';
 import { noUsage } from '../../../base/store/usage.js';
+import { TextMap } from '../../../base/util/collections/text-map.js';
 
 /** Memory of a group beside its name, in bytes. */
 const GROUP_BYTES = 200;
@@ -11,7 +12,7 @@ const GROUP_BYTES = 200;
 export class Stretch {
   /** First group behind the stretch; null while it reaches to the last key. */
   end: string | null = null;
-  readonly groups = new Map<string, Group>();
+  readonly groups = new TextMap<Group>();
   readonly #bytesMax: number;
   #bytes = 0;
 

@@ -70,6 +70,7 @@ import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
 import type { ReadRequests } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
+import type { UsageReads } from '../requests/usage-reads.js';
 import {
   alwaysFittingBytes,
   deleteBytes,
@@ -78,7 +79,6 @@ import {
   txnItemsMax,
   txnLeaseEndBytes,
 } from '../requests/write-size.js';
-import type { UsageReads } from '../requests/usage-reads.js';
 import type { ClusterRules } from '../rules/cluster-rules.js';
 import {
   Contact,

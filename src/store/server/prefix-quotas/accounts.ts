@@ -1,6 +1,7 @@
 import type { QuotaRule } from '../../../base/store/quota-rules.js';
 import { RESERVED_PREFIX } from '../../../base/store/quota-rules.js';
 import { bytePrefixEnd } from '../../../base/util/bytes/prefix-end.js';
+import { TextMap } from '../../../base/util/collections/text-map.js';
 import type { Clock } from '../../../base/util/interfaces/env.js';
 import type { MvccStore, RowListener } from '../../mvcc/index.js';
 import { storedBytes } from '../../mvcc/index.js';
@@ -28,7 +29,7 @@ export class Accounts implements RowListener {
   readonly #mvcc: CountedStore;
   readonly #clock: Clock;
   /** The oldest first. */
-  readonly #open = new Map<string, Account>();
+  readonly #open = new TextMap<Account>();
   #memoryBytes = 0;
   /** Rejected writes by pattern. Unlike an account's count, these are never dropped while their rule exists. */
   #rejected = new Map<string, { bytes: number; keys: number; bytesPerSecond: number }>();
