@@ -12,14 +12,19 @@ import { BLOCK_BYTES, compileBlocks } from './crc32c-blocks.js';
  */
 const POLYNOMIAL = 0x82f63b78;
 
-const TABLE = buildTable();
+/** Filled at first use: that loop wakes V8's optimizer, which would cost keelctl a tenth of its start. */
+const TABLE = new Int32Array(BLOCK_BYTES * 256);
 /** Minimum length for which the call into WebAssembly is faster. */
 const BLOCKS_MIN = 128;
 /** Compiled at first use; null if that failed or is turned off. */
 let blocks: Blocks | null | undefined = usesTrick('wasm-crc') ? undefined : null;
 
-function buildTable(): Int32Array {
-  const table = new Int32Array(BLOCK_BYTES * 256);
+function filledTable(): Int32Array {
+  if (TABLE[1] === 0) fill(TABLE);
+  return TABLE;
+}
+
+function fill(table: Int32Array): void {
   for (let x = 0; x < 256; x++) {
     let crc = x;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
@@ -31,7 +36,6 @@ function buildTable(): Int32Array {
       table[k * 256 + x] = (previous >>> 8) ^ table[previous & 0xff]!;
     }
   }
-  return table;
 }
 
 /** @returns the checksum of `buf` as an unsigned 32-bit number, continuing from `seed` */
@@ -45,7 +49,7 @@ export function crc32c(buf: Uint8Array, seed = 0): number {
  * @returns an unsigned 32-bit number
  */
 export function update(crc: number, buf: Uint8Array, start: number, end: number): number {
-  const t = TABLE;
+  const t = filledTable();
   let c = ~crc;
   let i = start;
   if (end - start >= BLOCKS_MIN) {
@@ -75,12 +79,19 @@ export function update(crc: number, buf: Uint8Array, start: number, end: number)
  * SHIFTS[k] advances a checksum by 2^k zero bytes. The map is linear, so it is stored as one table for each byte of the
  * checksum.
  */
-const SHIFTS: Int32Array[] = [shiftTable((c) => TABLE[c & 0xff]! ^ (c >>> 8))];
+const SHIFTS: Int32Array[] = [];
 
 function shiftTable(shift: (crc: number) => number): Int32Array {
   const table = new Int32Array(4 * 256);
   for (let k = 0; k < 4; k++) for (let x = 0; x < 256; x++) table[k * 256 + x] = shift(x << (8 * k));
   return table;
+}
+
+/** Returns the shift by twice as many bytes as `half`, or by one byte. */
+function nextShift(half: Int32Array | undefined): Int32Array {
+  if (half !== undefined) return shiftTable((c) => shifted(half, shifted(half, c)));
+  const t = filledTable();
+  return shiftTable((c) => t[c & 0xff]! ^ (c >>> 8));
 }
 
 function shifted(t: Int32Array, c: number): number {
@@ -96,10 +107,7 @@ function shifted(t: Int32Array, c: number): number {
 export function combine(first: number, second: number, secondBytes: number): number {
   let c = first;
   for (let k = 0, n = secondBytes; n > 0; k++, n >>>= 1) {
-    if (k === SHIFTS.length) {
-      const half = SHIFTS[k - 1]!;
-      SHIFTS.push(shiftTable((crc) => shifted(half, shifted(half, crc))));
-    }
+    if (k === SHIFTS.length) SHIFTS.push(nextShift(SHIFTS[k - 1]));
     if ((n & 1) === 1) c = shifted(SHIFTS[k]!, c);
   }
   return (c ^ second) >>> 0;
