@@ -2,7 +2,7 @@ import { crc32c } from '../../base/util/bytes/crc32c.js';
 import type { KvRow } from '../../base/util/interfaces/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { BackendCursor, BackendError } from '../storage/backend/index.js';
-import { Bucket } from '../storage/backend/index.js';
+import { Bucket, continueCrc } from '../storage/backend/index.js';
 import { Hits } from './keys/key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { encodeRevision, isTombstone, mainOf, subOf } from './revision.js';
@@ -73,9 +73,9 @@ export class HashKvJob {
   }
 
   #next(): void {
-    this.#cursor.next(this.#sliceRows, (err, rows) => {
+    this.#cursor.next(this.#sliceRows, (err, rows, crcs) => {
       if (err === null && rows.length > 0) {
-        for (const row of rows) this.#add(row);
+        for (let i = 0; i < rows.length; i++) this.#add(rows[i]!, crcs?.[i]);
         this.#next();
         return;
       }
@@ -91,12 +91,16 @@ export class HashKvJob {
     });
   }
 
-  #add([key, value]: KvRow): void {
+  /** @param rowCrc the row's checksum, which the cursor has just computed from the bytes on the disk */
+  #add([key, value]: KvRow, rowCrc: number | undefined): void {
     const main = mainOf(key);
     this.#main = main;
     if (main > this.#revision) return;
     if (main <= this.#compactRev && (isTombstone(key) || !this.#isKept(value, main, subOf(key)))) return;
-    this.#crc = crc32c(value, crc32c(key, this.#crc));
+    this.#crc =
+      rowCrc === undefined
+        ? crc32c(value, crc32c(key, this.#crc))
+        : continueCrc(this.#crc, Bucket.key, rowCrc, key.length + value.length);
   }
 
   /** Whether the row of a put holds the state of its key at #keptAt. */
