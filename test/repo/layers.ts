@@ -137,7 +137,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'jsonc-parser': ['base/util/text/indent-json', 'cluster', 'tools/transfer'],
   preact: ['ui'],
   uplot: ['ui'],
-  'prom-client': ['store/gateway', 'kube'],
+  'prom-client': ['kube'],
   re2js: ['kube'],
   protobufjs: ['store/embed', 'base/env/tracing'],
   ws: ['kube', 'store/gateway'],

@@ -36,6 +36,6 @@ test('the tests run with the pinned version of each package', () => {
 test('the table of tricks lists each package from which the source imports a file by its path', () => {
   const specifiers = sourceFiles().flatMap((file) => importsOf(file).map(({ specifier }) => specifier));
   const packages = specifiers.flatMap((specifier) => /^(?:@[^/]+\/)?\w[^/]*(?=\/.*\.[cm]?js$)/.exec(specifier) ?? []);
-  expect(packages).toContain('prom-client');
+  expect(packages).toContain('protobufjs');
   expect(packages.filter((name) => !listed.has(name))).toEqual([]);
 });

@@ -15,7 +15,7 @@ const OPS = new Map<number, string>(
 
 /** Durations of requests, applies, compactions and snapshots between members. */
 export function memberDurations(metrics: Metrics, member: MemberApi): void {
-  const current = () => member.metrics();
+  const current = metrics.shared(() => member.metrics());
   metrics.histograms(
     'etcd_server_request_duration_seconds',
     'Time of a read, or from a proposal until it is applied, by its type.',

@@ -1,5 +1,3 @@
-// Import only the registry. All of prom-client takes 60 ms more to load, for its own metric classes and for OpenTelemetry.
-import Registry from 'prom-client/lib/registry.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';
 import { httpError } from '../http.js';
@@ -41,8 +39,7 @@ export function metricsHandler(
   certificates: () => Promise<readonly Expiry[]> = async () => [],
   audit: AuditCounts | null = null,
 ): HttpHandler {
-  const registry = new Registry();
-  const metrics = new Metrics(registry);
+  const metrics = new Metrics();
   processMetrics(metrics);
   runtimeMetrics(metrics, member);
   memberMetrics(metrics, member);
@@ -70,10 +67,10 @@ export function metricsHandler(
     rpcMetrics(metrics, rpcs, extensive);
     callDurations(metrics, rpcs);
   }
-  const headers = { 'Content-Type': registry.contentType };
+  const headers = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' };
   const render = async (): Promise<string> => {
     expiries = await certificates();
-    return registry.metrics();
+    return metrics.text();
   };
   return (_, respond) => {
     render().then(

@@ -19,7 +19,7 @@ export function memberMetrics(metrics: Metrics, member: MemberApi): void {
 
 /** Metrics that etcd does not have. */
 function keelMetrics(metrics: Metrics, member: MemberApi): void {
-  const current = () => member.metrics();
+  const current = metrics.shared(() => member.metrics());
   metrics.gauge('keel_raft_term', 'The current raft term of this member.', () => member.raftTerm);
   metrics.gauge(
     'keel_raft_last_index',
@@ -121,7 +121,7 @@ function backupMetrics(metrics: Metrics, member: MemberApi): void {
 }
 
 function leaseMetrics(metrics: Metrics, member: MemberApi): void {
-  const current = () => member.metrics();
+  const current = metrics.shared(() => member.metrics());
   metrics.counter(
     'etcd_debugging_lease_granted_total',
     'The total number of granted leases.',
@@ -150,7 +150,7 @@ function leaseMetrics(metrics: Metrics, member: MemberApi): void {
 }
 
 function serverMetrics(metrics: Metrics, member: MemberApi): void {
-  const current = () => member.metrics();
+  const current = metrics.shared(() => member.metrics());
   const yes = (value: boolean): number => (value ? 1 : 0);
   const { etcd, keel } = member.clientVersion;
   metrics.gauge('etcd_server_has_leader', 'Whether or not a leader exists. 1 is existence, 0 is not.', () =>
@@ -266,7 +266,7 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
 }
 
 function storeMetrics(metrics: Metrics, member: MemberApi): void {
-  const current = () => member.metrics();
+  const current = metrics.shared(() => member.metrics());
   const histogram = (name: string, help: string, of: () => Histogram) =>
     metrics.histograms(name, help, () => [[ONE, of()]]);
   metrics.gauge(

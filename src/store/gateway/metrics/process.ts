@@ -8,6 +8,7 @@ const MICRO = 1e-6;
  * process_resident_memory_bytes. Without /proc, the values that come from it stay 0, and the open-file limit is unknown.
  */
 export function processMetrics(metrics: Metrics): void {
+  const [usedFiles, fileLimit] = [metrics.shared(openFiles), metrics.shared(maxFiles)];
   const startedAt = Date.now() / 1000 - process.uptime();
   metrics.counter('process_cpu_seconds_total', 'Total user and system CPU time spent in seconds.', () => {
     const { user, system } = process.cpuUsage();
@@ -20,15 +21,15 @@ export function processMetrics(metrics: Metrics): void {
     'Maximum amount of virtual memory available in bytes.',
     maxVirtualBytes,
   );
-  metrics.gauge('process_open_fds', 'Number of open file descriptors.', openFiles);
-  metrics.gauge('process_max_fds', 'Maximum number of open file descriptors.', maxFiles);
+  metrics.gauge('process_open_fds', 'Number of open file descriptors.', usedFiles);
+  metrics.gauge('process_max_fds', 'Maximum number of open file descriptors.', fileLimit);
   metrics.gauge(
     'process_start_time_seconds',
     'Start time of the process since unix epoch in seconds.',
     () => startedAt,
   );
-  metrics.gauge('os_fd_used', 'The number of used file descriptors.', openFiles);
-  metrics.gauge('os_fd_limit', 'The file descriptor limit.', maxFiles);
+  metrics.gauge('os_fd_used', 'The number of used file descriptors.', usedFiles);
+  metrics.gauge('os_fd_limit', 'The file descriptor limit.', fileLimit);
 }
 
 /** Limit of virtual memory; 2^64 if there is none, as in Go's client. */

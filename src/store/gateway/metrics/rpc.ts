@@ -2,6 +2,7 @@ import { GRPC_CODE_NAMES } from '../../../base/go/grpc-codes.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import type { CallMetrics, Route } from '../../rpc/index.js';
 import type { Labels, Metrics, Sample } from './pulled.js';
+import { labelsText } from './pulled.js';
 
 /** Source of the call counters: the router. */
 export interface RpcCounts {
@@ -21,6 +22,10 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
     carriesCalls: route.kind === 'stream' && route.carriesCalls,
   }));
   const counted = metricsByRoute.filter(({ carriesCalls }) => !carriesCalls);
+  // These are most lines of a response.
+  const byCode = metricsByRoute.flatMap(({ callMetrics, labels }) =>
+    GRPC_CODE_NAMES.map((name, code) => ({ callMetrics, code, labels: labelsText({ grpc_code: name, ...labels }) })),
+  );
   const each = (value: (callMetrics: CallMetrics) => number): (() => Sample[]) => {
     return () => metricsByRoute.map(({ callMetrics, labels }) => ({ labels, value: value(callMetrics) }));
   };
@@ -45,13 +50,7 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
   metrics.counters(
     'grpc_server_handled_total',
     'Total number of RPCs completed on the server, regardless of success or failure.',
-    () =>
-      metricsByRoute.flatMap(({ callMetrics, labels }) =>
-        GRPC_CODE_NAMES.map((code, i) => ({
-          labels: { grpc_code: code, ...labels },
-          value: callMetrics.handled[i] ?? 0,
-        })),
-      ),
+    () => byCode.map(({ callMetrics, code, labels }) => ({ labels, value: callMetrics.handled[code] ?? 0 })),
   );
   if (extensive) {
     metrics.histograms(
