@@ -28,15 +28,51 @@ const requiredHttp = {
       : null,
 };
 
-// Each is packed by itself, so that all that it needs at its start is one file. The entry stays outside that file: it awaits
-// the command, whose code could not import from it meanwhile.
-for (const name of ['keelctl', 'keelutl']) {
-  await packPrograms([name], {
+/** Does the same for all of Node's modules, in a few files that import only names. The getters of `node:fs` alone take 2 ms. */
+const requiredImports = {
+  name: 'required-imports',
+  transform: (code) =>
+    code.replace(/^import (\{[^}]+\}|\w+) from ('node:(?!module')\w+');/gm, 'const $1 = require($2);'),
+};
+
+/** Requires the modules of Node that the code imports late. A script with cached code cannot call `import()`. */
+const requiredBuiltins = {
+  name: 'required-builtins',
+  transform: (code) => code.replace(/\bimport\(('node:\w+')\)/g, 'Promise.resolve().then(() => require($1))'),
+};
+
+// keelctl is CommonJS, because only a script can start from the code that an earlier run has compiled (src/tools/v8/cached-script.ts).
+await pack(
+  {
+    input: { start: join(cli, 'keelctl', 'program.js') },
+    external: isPackage,
+    plugins: [requiredBuiltins],
+    preserveEntrySignatures: 'allow-extension',
+  },
+  {
     ...small,
-    chunkFileNames: named(`${name}-`),
-    codeSplitting: { groups: [{ name: 'start', tags: ['$initial'], test: (id) => !id.endsWith(`${name}.js`) }] },
-  });
-}
+    dir: cli,
+    format: 'cjs',
+    strict: true,
+    // Not `inject`, which would rename Buffer in the functions whose text becomes the program of a thread.
+    intro: "const { Buffer } = require('node:buffer');",
+    entryFileNames: named('keelctl-', 'cjs'),
+    chunkFileNames: named('keelctl-', 'cjs'),
+    codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] },
+  },
+);
+await pack(
+  { input: join(cli, 'keelctl.js'), external: isPackage, plugins: [requiredImports] },
+  { ...small, file: join(cli, 'keelctl-main.js'), format: 'esm' },
+);
+rmSync(join(cli, 'keelctl.js.map'), { force: true });
+// All that keelutl needs at its start is one file. The entry stays outside that file: it awaits the command, whose code could not
+// import from it meanwhile.
+await packPrograms(['keelutl'], {
+  ...small,
+  chunkFileNames: named('keelutl-'),
+  codeSplitting: { groups: [{ name: 'start', tags: ['$initial'], test: (id) => !id.endsWith('keelutl.js') }] },
+});
 // The output keeps its line breaks, for readable stack traces and profiles.
 // The program of a thread lies beside the code that names it.
 await packPrograms(['keel', 'keel/kube-controllers'], {
@@ -89,8 +125,8 @@ async function packLaunchers(names) {
 }
 
 /** Shared chunks would be named after DIST, which may be a temporary folder of the build. */
-function named(prefix) {
-  return ({ name }) => `packed/${prefix}${name.startsWith('dist') ? 'common' : name}.js`;
+function named(prefix, extension = 'js') {
+  return ({ name }) => `packed/${prefix}${name.startsWith('dist') ? 'common' : name}.${extension}`;
 }
 
 function isPackage(id) {

@@ -1,27 +1,12 @@
 #!/usr/bin/env node
-import { Names } from '../base/dns/name-lookup.js';
-import { useOwnResolver } from '../base/dns/own-resolver.js';
-import { ignoreUserSignals } from '../base/util/runtime/user-signals.js';
-import { showAs } from '../tools/terminal/as-etcd.js';
-import { processIo } from '../tools/terminal/io.js';
-import { rawArguments } from '../tools/terminal/raw-text.js';
-import { obeyNohup, obeyStopSignalsAsPid1 } from '../tools/terminal/stop-signals.js';
-import { rememberWorkingDirectory } from '../tools/terminal/working-directory.js';
-import { runCommandLine } from './keelctl/main.js';
-import { movedCommand, runMovedCommand } from './keelctl/moved-commands.js';
-import { ROOT } from './keelctl/tree.js';
+import { fileURLToPath } from 'node:url';
+import { requireCached } from '../tools/v8/cached-require.js';
 
-rememberWorkingDirectory();
-ignoreUserSignals();
-obeyNohup();
-useOwnResolver(Names);
-obeyStopSignalsAsPid1();
-// grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.
-process.noDeprecation = true;
+/** keelctl/program.ts, as scripts/bundle.mjs packs it. */
+const PROGRAM = fileURLToPath(new URL('packed/keelctl-start.cjs', import.meta.url));
 
-// The arguments are read first, because the new name overwrites them.
-const words = rawArguments(process.argv.slice(2));
-showAs('keelctl');
-const io = processIo();
-const moved = movedCommand(words);
-process.exit(await (moved === null ? runCommandLine(ROOT, words, io) : runMovedCommand(moved, words, io)));
+const program = requireCached<typeof import('./keelctl/program.js')>(PROGRAM, '@grpc/grpc-js');
+const status = await program.exports.runProgram();
+// A command that has failed may not have reached the code that most commands need.
+if (status === 0) program.saveCode();
+process.exit(status);

@@ -26,17 +26,22 @@ function loadedAtStart(entry: string): { files: string[]; packages: string[] } {
 }
 
 describe('packed programs', skipFor(missing('keel')), () => {
-  test.each(['keelctl', 'keelutl'])('load no packages and at most three files for %s', (name) => {
+  test.each(['keelctl', 'keelutl'])('import no packages and at most three files for %s', (name) => {
     const { files, packages } = loadedAtStart(join(cli, `${name}-main.js`));
     expect(packages).toEqual([]);
     expect(files.length).toBeLessThanOrEqual(3);
   });
 
-  test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
+  test('load only classic-level and msgpackr for keel server', () => {
     // The command and the member's code have the same name, so the bundler numbers one of their files.
     const files = readdirSync(join(cli, 'packed')).filter((name) => /^keel-server\d*\.js$/.test(name));
     const packages = new Set(files.flatMap((name) => loadedAtStart(join(cli, 'packed', name)).packages));
-    expect([...packages].sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
+    expect([...packages].sort()).toEqual(['classic-level', 'msgpackr']);
+  });
+
+  test('require no package but grpc-js in the file that keelctl starts from, and no other file at once', () => {
+    const text = readFileSync(join(cli, 'packed', 'keelctl-start.cjs'), 'utf8');
+    expect(text.match(/(?<!=>|\w)require\((?!["'`]node:)[^)]+\)/g)).toEqual([expect.stringContaining('@grpc/grpc-js')]);
   });
 
   const texts = (): string[] =>

@@ -39,7 +39,7 @@ export function processIo(): Io {
     readAll: () => buffer(input.chunks()),
     chunks: () => input.chunks(),
     lines: () => input.lines(),
-    ...(process.stdin.isTTY ? { hidden: () => readHidden(process.stdin) } : {}),
+    ...(isatty(0) ? { hidden: () => readHidden(process.stdin) } : {}),
     onInterrupt: (fn) => {
       for (const signal of STOP_SIGNALS) process.on(signal, fn);
     },
