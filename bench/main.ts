@@ -29,6 +29,7 @@ import { smallStages } from './rounds.js';
 import { slowDiskStages } from './slow-disk.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
+import { measureStart } from './start.js';
 import { rowNamesOf, rowsOf, SUSTAINED } from './summary.js';
 import { sustainedStage } from './sustained.js';
 import { toolStages } from './tool.js';
@@ -61,6 +62,7 @@ async function main(): Promise<number> {
     ['client', measureClients],
     ['values', measureValues],
     ['quotas', measureQuotas],
+    ['start', measureStart],
   ] as const;
   const chosen = apart.filter(([group]) => groups.has(group) && !isTable && !match);
   for (const [, tableOf] of chosen) console.log(`${await tableOf(options)}\n`);

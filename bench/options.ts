@@ -30,6 +30,7 @@ export const GROUPS = [
   'values',
   'growth',
   'quotas',
+  'start',
 ] as const;
 
 export type Group = (typeof GROUPS)[number];
