@@ -87,6 +87,16 @@ describe('programs that use the client', () => {
     expect(new Set(all(/traceId: '(\w+)'/g)).size).toBe(1);
   });
 
+  it('among hundreds of calls, the stack of an error shows the line that awaits it (E1)', async () => {
+    const { stdout } = await run(
+      write(`async function mine() { await client.get('a', { revision: 1e9 }); }
+        const others = Array.from({ length: 200 }, () => client.get('a'));
+        await mine().catch((err) => console.log(err.stack));
+        await Promise.all(others); await client.close();`),
+    );
+    expect(stdout).toMatch(/^KeelError: .* future revision\n.*at async mine \(.*program\.mjs:3:/s);
+  });
+
   it('the stack of an error shows the line that called, also without await (E1)', async () => {
     const { stdout } = await run(
       write(`function mine() { client.get('a', { revision: 1e9 }).catch((err) => { console.log(err.stack); client.close(); }); }

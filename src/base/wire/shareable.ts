@@ -25,9 +25,10 @@ export function shareableAs(method: number, request: unknown): Shareable | null 
   if (method !== BatchMethod.TXN) return kindOf(makeRequestOp(method, request as RequestOp['request']));
   const { compare, success, failure } = request as TxnRequest;
   if (compare.some(({ rangeEnd }) => rangeEnd !== '')) return null;
-  const kinds = [...success, ...failure].map(kindOf);
-  if (kinds.every((kind) => kind === 'read')) return 'read';
-  return kinds.every((kind) => kind === 'write') ? 'write' : null;
+  const first = success[0] ?? failure[0];
+  const kind = first === undefined ? 'read' : kindOf(first);
+  const isAlike = (op: RequestOp): boolean => kindOf(op) === kind;
+  return success.every(isAlike) && failure.every(isAlike) ? kind : null;
 }
 
 function kindOf({ kind, request }: RequestOp): Shareable | null {

@@ -26,6 +26,9 @@ const readOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);
 
 const CALL_RULES = rulesFor(CALL_NAMES);
 
+/** Taking its stack is a sixth of a shared call's cost. So with this many calls open, an error shows only who awaits its call. */
+const STACKS_MAX = 64;
+
 interface Decoder<T> {
   decode(buf: Buffer): T;
 }
@@ -98,7 +101,7 @@ export class Caller {
     options: CallOptions = {},
     endpoint?: string | URL,
   ): Promise<T> {
-    const origin = this.keepsStacks ? new Error() : undefined;
+    const origin = this.keepsStacks && this.core.openCalls < STACKS_MAX ? new Error() : undefined;
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = readValues(options, CALL_RULES);
       if (signal?.aborted) return reject(KeelError.canceled(signal.reason, { sent: false }));
@@ -110,7 +113,8 @@ export class Caller {
         // A read changes nothing, and the leases that are granted like reads have no keys yet.
         const known = repeat === 'read' ? error.with({ mayHaveHappened: false }) : error;
         observed?.ended(known);
-        reject(known.deniedTo(this.core.user));
+        if (origin === undefined) resolve(failWhereAwaited(known.deniedTo(this.core.user)));
+        else reject(known.deniedTo(this.core.user));
       };
       const onAbort = () => call.cancel();
       const call = this.core.unary(path, request, settings, (status, reply) => {
@@ -131,6 +135,13 @@ export class Caller {
       addAbortListener(signal, onAbort);
     });
   }
+}
+
+/** Fails with the stack of those who await this. V8 finds them once the promise has been handed on, which takes one more microtask. */
+async function failWhereAwaited(error: KeelError): Promise<never> {
+  await undefined;
+  await undefined;
+  throw error.with({}).calledAt(new Error());
 }
 
 function isAbort(status: Status, signal: AbortSignal | undefined): boolean {

@@ -81,6 +81,10 @@ export class ClientCore {
     this.leases = new LeaseKeeper(this.#link);
   }
 
+  get openCalls(): number {
+    return this.#open.size;
+  }
+
   unary(path: string, request: Buffer, settings: CallSettings, done: UnaryDone): Call {
     return this.#start(
       path,

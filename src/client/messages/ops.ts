@@ -228,7 +228,7 @@ function makeTxn(compare: readonly Compare[], success: readonly Op[], failure: r
     success: Object.freeze(success),
     failure: Object.freeze(failure),
     if: (...more: (Compare | readonly Compare[])[]) =>
-      makeTxn([...compare, ...more.flatMap(conditionsOf)], success, failure),
+      makeTxn([...compare, ...expanded(more, conditionsOf)], success, failure),
     do: (...more: Op[]) => makeTxn(compare, [...success, ...more], failure),
     else: (...more: Op[]) => makeTxn(compare, success, [...failure, ...more]),
   });
@@ -307,16 +307,24 @@ export function txnRequest(txn: TxnInput): TxnRequest {
     throw wrongType('a transaction', '{ compare, success, failure }', txn);
   if (typeof (txn as Txn).if !== 'function') checkTxn(txn);
   const request = makeTxnRequest();
-  const conditions = Array.isArray(txn.compare) ? txn.compare.flatMap(conditionsOf) : txn.compare;
-  request.compare = parts('compare', 'Compare', conditions as Compare[] | undefined).flatMap(comparisonsOf);
+  const conditions = Array.isArray(txn.compare) ? expanded(txn.compare, conditionsOf) : txn.compare;
+  request.compare = expanded(parts('compare', 'Compare', conditions as Compare[] | undefined), comparisonsOf);
   request.success = parts('success', 'Op', txn.success);
   request.failure = parts('failure', 'Op', txn.failure);
   return request;
 }
 
-function conditionsOf(guard: Compare | readonly Compare[]): Compare[] {
-  if (Array.isArray(guard)) checkGuard(guard);
-  return [guard].flat();
+function conditionsOf(guard: Compare | readonly Compare[]): readonly Compare[] {
+  if (!Array.isArray(guard)) return [guard as Compare];
+  checkGuard(guard);
+  return guard;
+}
+
+/** Does what `flatMap` does. That is so slow in V8 that it took a tenth of a transaction's time. */
+function expanded<T>(list: readonly T[], expand: (one: T) => readonly Compare[]): Compare[] {
+  const all: Compare[] = [];
+  for (const one of list) for (const compare of expand(one)) all.push(compare);
+  return all;
 }
 
 function parts<T>(name: string, maker: 'Compare' | 'Op', given: readonly T[] = []): T[] {
@@ -343,7 +351,8 @@ function freezeOp(kind: number, request: wire.RequestOp['request']): Op {
 
 function freezeCompare(key: Bytes, range: KeyRange, is: Comparison, fields: Partial<wire.Compare>): Compare {
   range = readRangeOptions(range);
-  const compare = { ...makeCompare(), ...resolveRange(key, range), result: RESULT[is], ...fields };
+  const compare = Object.assign(makeCompare(), resolveRange(key, range), fields);
+  compare.result = RESULT[is];
   const operand =
     typeof compare.lease === 'bigint' ? compare.version + compare.createRevision + compare.modRevision : NaN;
   return Object.freeze(Number.isSafeInteger(operand + compare.result) ? compare : checked(wire.Compare, compare));

@@ -236,3 +236,18 @@ test('a connection that is closed still sends the calls that it has gathered, an
   connection.close();
   expect([sentKeys(), network.last.canceled]).toEqual([['first', 'a'], true]);
 });
+
+test('a flood of results is handed over in a few parts, in order, and the calls made for one part leave before the next', () => {
+  const { time, network, connection } = sharing();
+  const [path, request] = KINDS.get('key');
+  const get = (done: () => void) => connection.unary(path, request, { timeoutMs: 0, metadata: null }, done);
+  const order: number[] = [];
+  for (let i = 0; i < 256; i++) get(() => order.push(i) && get(() => {}));
+  time.advance(1);
+  const before = network.streams.length;
+  const results = Array.from({ length: 256 }, (_, call) => ({ call }));
+  answer(network.last, results);
+  time.advance(1);
+  expect(order).toEqual(results.map(({ call }) => call));
+  expect(network.streams.slice(before).map((stream) => callsOf(stream).length)).toEqual([64, 96, 64, 32]);
+});

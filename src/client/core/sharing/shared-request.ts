@@ -6,6 +6,7 @@ import type { Status } from '../status.js';
 import { deadlineExceeded, GrpcCode, makeStatus, OK } from '../status.js';
 import type { Connection, Metadata, Stream } from '../transport.js';
 import type { Carrier, GatheredCall } from './gathered-call.js';
+import type { Results } from './results.js';
 
 /** The most bytes that the encoding adds to the request of a call, to a header, and to a set of headers. */
 const CALL_BYTES = 24;
@@ -14,9 +15,13 @@ const FIELD_BYTES = 9;
 const PROBE_TIMEOUT_MS = 5000;
 const TIMED_OUT = deadlineExceeded({ sent: true, cause: null });
 
+/** Carries a call that has left its request, and waits for its result to be handed over. */
+const LEFT: Carrier = { cancel() {} };
+
 export type SharingEnv = Pick<ClientEnv, 'clock' | 'timers'>;
 
 export interface RequestOwner {
+  readonly results: Results;
   sendSingly(call: GatheredCall): void;
   /** Called before any call learns of the end. The status is OK if the member has answered every call. */
   requestEnded(request: SharedRequest, status: Status): void;
@@ -89,10 +94,8 @@ export class SharedRequest implements Carrier {
     for (const result of results) {
       const call = this.#remove(result.call);
       if (call === null) continue;
-      // The copy keeps a value that the program stores from holding all responses in memory.
-      if (result.code === GrpcCode.OK && !result.comeAgain) call.end(OK, Buffer.from(result.response));
-      else if (result.comeAgain && call.kind === 'read') this.#owner.sendSingly(call);
-      else call.end(statusOf(result), null);
+      if (result.comeAgain && call.kind === 'read') this.#owner.sendSingly(call);
+      else this.#owner.results.add(() => endWith(call, result));
     }
   }
 
@@ -123,6 +126,7 @@ export class SharedRequest implements Carrier {
     const call = this.#calls[index];
     if (!call || call.isOver) return null;
     this.#calls[index] = null;
+    call.carrier = LEFT;
     this.#open--;
     return call;
   }
@@ -154,9 +158,11 @@ export class SharedRequest implements Carrier {
   }
 }
 
-function statusOf({ code, message, exceeded }: BatchResult): Status {
+function endWith(call: GatheredCall, { response, code, message, exceeded, comeAgain }: BatchResult): void {
+  // The copy keeps a value that the program stores from holding all responses in memory.
+  if (code === GrpcCode.OK && !comeAgain) return call.end(OK, Buffer.from(response));
   const status = makeStatus(code || GrpcCode.INTERNAL, message);
-  return exceeded === 0 ? status : { ...status, limit: exceeded };
+  call.end(exceeded === 0 ? status : { ...status, limit: exceeded }, null);
 }
 
 function headersOf(metadata: Metadata | null): BatchMetadata {

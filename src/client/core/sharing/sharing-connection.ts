@@ -4,6 +4,7 @@ import type { Status } from '../status.js';
 import { GrpcCode } from '../status.js';
 import type { Call, CallOptions, Connection, Dialer, Stream, StreamHandlers, UnaryDone } from '../transport.js';
 import { GatheredCall } from './gathered-call.js';
+import { Results } from './results.js';
 import type { RequestOwner, SharingEnv } from './shared-request.js';
 import { SharedRequest } from './shared-request.js';
 
@@ -32,6 +33,7 @@ export function sharingDialer(dialer: Dialer, env: SharingEnv): Dialer {
  *   probing or sharing --- a request fails as a whole ---> paused --- two calls at once, after the pause ---> probing
  */
 class SharingConnection implements Connection, RequestOwner {
+  readonly results: Results;
   readonly #inner: Connection;
   readonly #env: SharingEnv;
   #isSharing = false;
@@ -51,6 +53,7 @@ class SharingConnection implements Connection, RequestOwner {
   constructor(inner: Connection, env: SharingEnv) {
     this.#inner = inner;
     this.#env = env;
+    this.results = new Results(env.timers);
   }
 
   get bytesRead(): number {
