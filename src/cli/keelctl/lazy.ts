@@ -180,7 +180,7 @@ export const QUOTA: Command = {
       short: 'Sets the quota of a prefix, or of each prefix that a pattern matches',
       long: "A * before a slash stands for one segment, so '/tenants/*/' gives each tenant its own quota. The command replaces all bounds of the prefix: one that is left out does not apply.",
       flags: [
-        flag('bytes', 'string', '', 'Maximum size of the keys and values, such as 100MB or 1GiB'),
+        flag('bytes', 'string', '', 'Maximum size in the database, such as 100MB or 1GiB'),
         flag('keys', 'string', '', 'Maximum number of keys'),
         flag('bytes-per-second', 'string', '', 'Maximum rate of writes, such as 500kB'),
       ],
