@@ -1,7 +1,7 @@
 // @module-tag extended
 /** `keelctl quota` and `keelctl limit` on real members. test/store/server/rules/ has the races and the clocks. */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { KV } from '../../src/base/wire/index.js';
 import type { StartOptions } from '../../src/index.js';
@@ -175,6 +175,17 @@ test('export, make-mirror and undo leave the keys of limits and quotas alone', a
   await ctl(from, 'put', 'a', 'last');
   await expect.poll(async () => (await ctl(to, 'get', 'a')).out, SLOW).toBe('a\nlast\n');
   expect(await reservedKeys(to)).toEqual([]);
+});
+
+test('import rejects a file with the key of a quota, since members would restore the newer change', async () => {
+  const members = useMembers();
+  const url = await startAlone(members, {});
+  const file = members.path('quotas');
+  await ctl(url, 'quota', 'set', '/t/*/', '--keys=1');
+  writeFileSync(file, (await ctl(url, 'export', '__keel/')).out);
+  await ctl(url, 'quota', 'remove', '/t/*/');
+  expect(await ctl(url, 'import', file)).toMatchObject({ code: 1, err: expect.stringContaining('keelctl quota set') });
+  expect(await reservedKeys(url)).toEqual([]);
 });
 
 test('the JSON gateway sets and lists quotas, the audit log has the change, and the list is bounded', async () => {

@@ -1,6 +1,7 @@
 /** Reads and checks the file of `keelctl import`. */
 import { createReadStream } from 'node:fs';
 import { quoteLatin1 } from '../../../base/go/quote.js';
+import { RESERVED_PREFIX } from '../../../base/store/quota-rules.js';
 import { causeOf } from '../../../base/util/files/system-error.js';
 import { badArgs, Exit, Fail } from '../../../tools/terminal/fail.js';
 import type { Io } from '../../../tools/terminal/io.js';
@@ -16,6 +17,9 @@ import type { Context } from '../../common/context.js';
 import type { Flags } from '../../common/flags.js';
 import { keyCount } from '../history/output.js';
 
+/** Members keep the newest change of a limit or a quota, so they would undo the import of an older one. */
+const IS_RESERVED = 'is reserved; leave it out of the file, and use `keelctl quota set` or `keelctl limit set`';
+
 /** Fills the spool with the keys as they will be written. @param path `-` for standard input */
 export async function readInput({ flags, io }: Context, path: string, spool: Spool, progress: Progress): Promise<void> {
   const name = path === '-' ? 'standard input' : path;
@@ -29,6 +33,7 @@ export async function readInput({ flags, io }: Context, path: string, spool: Spo
     const matches = entry.key.startsWith(from);
     const key = matches ? to + entry.key.slice(from.length) : entry.key;
     if (key === '') throw new InputError(entry.line, `the key is empty${when}`);
+    if (key.startsWith(RESERVED_PREFIX)) throw new InputError(entry.line, `the key ${quoteLatin1(key)} ${IS_RESERVED}`);
     if (!matches) unmatched++;
     spool.add({ ...entry, key });
     if (spool.count % 1000 === 0) progress.count('Checking keys', spool.count);
