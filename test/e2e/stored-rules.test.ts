@@ -12,11 +12,12 @@ import { addMember } from '../support/servers/cluster/membership.js';
 import type { ClusterOptions } from '../support/servers/cluster/options.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { Members } from '../support/servers/members.js';
+import { PATIENCE_MS } from '../support/time/until.js';
 import { needs } from '../support/vitest/tiers.js';
 
 const STORED = 'The change is stored in the cluster.\n';
 const KEY = '__keel/quotas//t/*/';
-const SLOW = { timeout: 30_000 };
+const SLOW = { timeout: PATIENCE_MS };
 
 const ctl = (endpoint: string, ...args: string[]) =>
   runKeelctl({ args: ['--endpoints', endpoint, '--command-timeout=30s', ...args] });

@@ -137,7 +137,7 @@ test('after a restart from a checkpoint, counts, compactions and checkpoints lea
   const full = subject.store.indexBytes;
   restart(subject, takeCheckpoint(subject));
   expect(subject.store.range(range({ ...ALL, countOnly: true }))).toMatchObject({ count: 5000 });
-  expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 5000, bytes: 5000 * 'k0000'.length });
+  expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 5000, bytes: 5000 * 'k0000'.length, rowBytes: 65_000 });
   compact(subject, 2);
   takeCheckpoint(subject);
   expect(subject.store.indexBytes).toBeLessThan(full / 3);
@@ -147,7 +147,7 @@ test('the size of a range, which limits its deletion, leaves out the keys that a
   const deletions = numbers(0, 1000).map((n) => `-${keyOf(3 * n)}`);
   const subject = storeAfter(`${manyKeys(3000)} ${deletions.join()} a`);
   compact(subject, 4);
-  expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 2000, bytes: 2000 * 'k0000'.length });
+  expect(subject.store.measureKeys('k', 'l')).toEqual({ count: 2000, bytes: 2000 * 'k0000'.length, rowBytes: 26_000 });
 });
 
 test('a compaction costs next to nothing for keys without older revisions', () => {

@@ -47,7 +47,10 @@ function start(host: Host, { mayRefuse = false } = {}) {
     });
   });
   const { rowCount, sizeInUse } = store;
-  return { rowsRead: rows, state: { revision: space.currentRev, keys, attachments, rowCount, sizeInUse } };
+  return {
+    rowsRead: rows,
+    state: { revision: space.currentRev, keys, attachments: new Map(attachments), rowCount, sizeInUse },
+  };
 }
 
 describe('the first start after a restore', () => {
