@@ -67,6 +67,8 @@ export class ValueFolder {
       const found = disk.size(this.#path(number));
       this.#files.set(number, { size: found, since: 0, writer: null });
       if (found >= size) continue;
+      // The folder may be back before the start acts on this error, and would then be set aside as damaged.
+      if (!disk.isDirectory(dir)) throw new BackendError('ERR_IO', `backend: ${dir} was deleted or moved`);
       const fault = found < 0 ? 'is gone' : `has ${found} of ${size} bytes`;
       throw new BackendError('ERR_CORRUPT', `backend: ${this.#path(number)} ${fault}`);
     }

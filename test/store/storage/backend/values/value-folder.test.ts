@@ -22,8 +22,15 @@ describe('a folder of value files', () => {
     [-1, `${STORE}/000001.val is gone`],
   ])('is refused if a file of six bytes has the size %i', (size, words) => {
     const rig = new Rig();
+    rig.disk.mkdirp(STORE);
     if (size >= 0) rig.writeFile(pathOf(1), Buffer.alloc(size));
     expect(() => new ValueFolder(rig.env, STORE, [entry(1, 0, 1, 6)])).toThrow(failure('ERR_CORRUPT', words));
+  });
+
+  test('is not taken for damaged if the whole folder was moved while the store was opened', () => {
+    const rig = new Rig();
+    const open = () => new ValueFolder(rig.env, STORE, [entry(1, 0, 1, 6)]);
+    expect(open).toThrow(failure('ERR_IO', `${STORE} was deleted or moved`));
   });
 
   test('numbers new files above all value files, and removes no file of another kind', () => {
