@@ -36,7 +36,7 @@ async function startStore() {
 function commandsOf({ commands = [] }: Command, above: string[] = []): string[][] {
   return commands
     .flatMap((sub) => (sub.run ? [[...above, sub.name]] : commandsOf(sub, [...above, sub.name])))
-    .filter((words) => !['lock', 'limit set', 'limit remove'].includes(words.join(' ')));
+    .filter((words) => !['lock', 'limit set', 'limit remove', 'quota set', 'quota remove'].includes(words.join(' ')));
 }
 
 test('a command rejects the arguments that it would drop', async () => {

@@ -9,7 +9,8 @@ import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath } from '..
 import type { Step } from './docs.js';
 import { printedAs, printedWholeAs, TUTORIAL } from './docs.js';
 
-const STEP_MS = 60_000;
+/** The README's fault tests are one step, and take more than a minute on a slow machine. */
+const STEP_MS = 240_000;
 
 /** The notices of bash on its background jobs, and empty lines. */
 const NOT_SHOWN = /^\[\d+\]|^$/;
