@@ -10,9 +10,9 @@ import type { Slice } from './load/client-calls.js';
 import type { BenchOptions } from './options.js';
 
 const PROGRAM = new URL('./load/client-calls.js', import.meta.url);
-const SLICES = 12;
+const SLICES = 8;
 /** Before a row is measured, each client makes the calls of this many slices, for the compiler. */
-const WARM_SLICES = 6;
+const WARM_SLICES = 4;
 
 const ROWS: readonly Slice[] = [
   { call: 'put', inFlight: 200, count: 4000 },
