@@ -43,7 +43,7 @@ export class Caller {
   readonly turns: Turns;
   /** @internal the same for the runs of jobs with `rerunAfterCrash` */
   readonly jobTurns: Turns;
-  /** @internal whether errors get the stack of their call, which costs every call microseconds */
+  /** @internal whether each call takes its stack, which costs microseconds. Otherwise an error shows who awaits the call. */
   keepsStacks: boolean;
   /** @internal of the client and all its namespaces */
   readonly shutdown: Shutdown;

@@ -320,7 +320,7 @@ function conditionsOf(guard: Compare | readonly Compare[]): readonly Compare[] {
   return guard;
 }
 
-/** Does what `flatMap` does. That is so slow in V8 that it took a tenth of a transaction's time. */
+/** Does what `flatMap` does, which is slow in V8. Every transaction comes through here. */
 function expanded<T>(list: readonly T[], expand: (one: T) => readonly Compare[]): Compare[] {
   const all: Compare[] = [];
   for (const one of list) for (const compare of expand(one)) all.push(compare);

@@ -1,4 +1,4 @@
-/** Keel.Batch on a real member, as any gRPC client sees it. */
+/** Keel.Batch on a real member, called over plain HTTP/2 and without keel/client. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { BatchCall, BatchResult, Input, TxnRequest } from '../../../src/base/wire/index.js';

@@ -10,22 +10,18 @@ const RESOURCES = Object.keys(LABELS) as QuotaResource[];
 
 /** The labels name rules and not prefixes, because tenants choose how many prefixes there are. */
 export function prefixQuotaMetrics(metrics: Metrics, { quotas }: MemberApi): void {
-  let figures: RuleFigures[] = [];
+  const figures = metrics.shared(() => quotas.figures());
   const samples = (figureOf: (one: RuleFigures, resource: QuotaResource) => number | null): Sample[] =>
-    figures.flatMap((one) =>
+    figures().flatMap((one) =>
       RESOURCES.flatMap((resource) => {
         const value = figureOf(one, resource);
         return value === null ? [] : [{ labels: { pattern: labelOf(one.rule), resource: LABELS[resource] }, value }];
       }),
     );
-  // The metrics of a request are read in order, so the first one takes the figures for all.
   metrics.gauges(
     'keel_prefix_quota_limit',
     'Bytes, keys or bytes per second that each prefix of a pattern may have.',
-    () => {
-      figures = quotas.figures();
-      return samples(({ rule }, resource) => rule[resource]);
-    },
+    () => samples(({ rule }, resource) => rule[resource]),
   );
   metrics.gauges('keel_prefix_quota_used', 'Bytes or keys of the fullest prefix of a pattern.', () =>
     samples((one, resource) => (resource === 'bytesPerSecond' ? null : one[resource])),

@@ -5,7 +5,6 @@ import {
   BatchRequest,
   BatchResponse,
   BatchResult,
-  EMPTY,
   Keel,
   shareableAs,
   WireError,
@@ -217,7 +216,7 @@ class SharedCall extends UnaryCall {
   }
 
   #sendBack(): void {
-    if (this.#end(OK, 0)) this.#batch.answer(BatchResult.make({ call: this.#index, response: EMPTY, comeAgain: true }));
+    if (this.#end(OK, 0)) this.#batch.answer(BatchResult.make({ call: this.#index, comeAgain: true }));
   }
 
   /** Counts the end of the call. @returns false if it has ended before */
