@@ -264,11 +264,15 @@ export function rangeRequest(key: Bytes, options: GetOptions): wire.RangeRequest
   request.maxModRevision = options.maxModRevision ?? 0;
   request.minCreateRevision = options.minCreateRevision ?? 0;
   request.maxCreateRevision = options.maxCreateRevision ?? 0;
-  // Hot path: checks only the sum of the numbers. If that is no integer, `checked` finds the invalid field.
-  const numbers = request.limit + request.revision + request.sortOrder + request.sortTarget;
-  const revisions =
-    request.minModRevision + request.maxModRevision + request.minCreateRevision + request.maxCreateRevision;
-  return Number.isSafeInteger(numbers + revisions) ? request : checked(wire.RangeRequest, request);
+  // Hot path: `checked` looks at every field, so it is called only to name the invalid one.
+  const isValid =
+    areWhole(request.limit, request.revision, request.sortOrder, request.sortTarget) &&
+    areWhole(request.minModRevision, request.maxModRevision, request.minCreateRevision, request.maxCreateRevision);
+  return isValid ? request : checked(wire.RangeRequest, request);
+}
+
+function areWhole(a: number, b: number, c: number, d: number): boolean {
+  return Number.isSafeInteger(a) && Number.isSafeInteger(b) && Number.isSafeInteger(c) && Number.isSafeInteger(d);
 }
 
 const SORT_ORDER = { none: SortOrder.NONE, ascend: SortOrder.ASCEND, descend: SortOrder.DESCEND };
@@ -353,7 +357,8 @@ function freezeCompare(key: Bytes, range: KeyRange, is: Comparison, fields: Part
   range = readRangeOptions(range);
   const compare = Object.assign(makeCompare(), resolveRange(key, range), fields);
   compare.result = RESULT[is];
-  const operand =
-    typeof compare.lease === 'bigint' ? compare.version + compare.createRevision + compare.modRevision : NaN;
-  return Object.freeze(Number.isSafeInteger(operand + compare.result) ? compare : checked(wire.Compare, compare));
+  const isValid =
+    typeof compare.lease === 'bigint' &&
+    areWhole(compare.version, compare.createRevision, compare.modRevision, compare.result);
+  return Object.freeze(isValid ? compare : checked(wire.Compare, compare));
 }
