@@ -1,90 +1,59 @@
 // @ts-check
-/** Writes the results into docs/internals/tested.md, from the records. The rest of that page is written by hand. */
+/** Writes the line with this release's result into docs/internals/tested.md, from the records. The rest of that page is not generated. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PARTS } from './parts.mjs';
 import { readRecord } from './records.mjs';
 
+/** @typedef {import('./records.mjs').PartRecord} PartRecord */
+
 export const TESTED_PAGE = 'docs/internals/tested.md';
 
-const HEAD = '| claim | how it is checked | part | last result | never tried |';
+const RESULT_LINE = /^\*\*The release check .*/m;
 
-/**
- * The release on which a part's tests last ran before there were records. Such a run need not have passed as a whole.
- * @type {Record<string, string>}
- */
-const BEFORE_RECORDS = {
-  chart: '0.11.0',
-  cli: '0.11.0',
-  clients: '0.11.0',
-  conformance: '0.11.0',
-  deploy: '0.11.0',
-  differential: '0.11.0',
-  docs: '0.11.0',
-  e2e: '0.11.0',
-  etcd: '0.11.0',
-  faults: '0.11.0',
-  guest: '0.10.0',
-  headlamp: 'a release before 0.8.0',
-  hosts: '0.11.0',
-  kube: '0.11.0',
-  kubelets: '0.9.0',
-  'large-store': '0.11.0',
-  long: '0.9.0',
-  musl: '0.11.0',
-  nodes: '0.10.0',
-  patroni: '0.11.0',
-  sim: '0.11.0',
-  ui: '0.11.0',
-  windows: '0.9.0',
-};
-
-/** @param {string} root @returns {string} the page with the current results */
+/** @param {string} root @returns {string} the page with the current result */
 export function withResults(root) {
-  const lines = readFileSync(join(root, TESTED_PAGE), 'utf8').split(/\r?\n/);
-  const head = lines.indexOf(HEAD);
-  const summary = lines.findIndex((line) => line.startsWith('**The release check '));
-  if (head < 0 || summary < 0) throw new Error(`${TESTED_PAGE} has lost its table of results, or the summary above it`);
-  const withRow = new Set();
-  for (let i = head + 2; lines[i]?.startsWith('|'); i++) {
-    const cells = String(lines[i]).split('|');
-    const parts = [...String(cells[3]).matchAll(/`(.+?)`/g)].map(([, part = '']) => part);
-    for (const part of parts) withRow.add(part);
-    const results = parts.map((part) => `${parts.length > 1 ? `\`${part}\`: ` : ''}${resultOf(root, part)}`);
-    cells[4] = ` ${results.join('; ') || 'no record'} `;
-    lines[i] = cells.join('|');
+  const page = readFileSync(join(root, TESTED_PAGE), 'utf8');
+  if (!RESULT_LINE.test(page)) throw new Error(`${TESTED_PAGE} needs a line that begins with "**The release check "`);
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  /** @type {Map<string, PartRecord>} */
+  const records = new Map();
+  for (const { name } of PARTS) {
+    const record = readRecord(root, name);
+    if (record !== undefined && record.version === version) records.set(name, record);
   }
-  lines[summary] = `${summaryOf(root)} ${othersOf(root, withRow)}`;
-  return lines.join('\n');
+  /** @param {PartRecord['result']} result */
+  const partsThat = (result) => [...records.values()].filter((record) => record.result === result).map(withRemarks);
+  const notRun = PARTS.filter(({ name }) => !records.has(name)).map(({ name }) => `\`${name}\``);
+  const sentences = [
+    `**${summaryOf(records, version)}.**`,
+    ...listOf('passed', partsThat('passed')),
+    ...listOf('failed', partsThat('failed')),
+    ...listOf('did not run on it', notRun),
+  ];
+  return page.replace(RESULT_LINE, sentences.join(' '));
 }
 
-/** @param {string} root @param {string} part */
-function resultOf(root, part) {
-  const record = readRecord(root, part);
-  if (record === undefined)
-    return part in BEFORE_RECORDS ? `no record, last run on ${BEFORE_RECORDS[part]}` : 'no record';
-  const { result, reason, version, commit, knownFailures, hasFailedBefore } = record;
-  const { length } = knownFailures;
-  const known = length === 0 ? '' : `, with ${length} known failure${length === 1 ? '' : 's'}`;
-  const wasRepeated = result === 'passed' && (hasFailedBefore || reason.startsWith('REPEATED'));
-  const repeated = wasRepeated ? ', on a second try' : '';
-  return `${result} on ${version} at ${commit}${known}${repeated}`;
+/** @param {Map<string, PartRecord>} records the records of this version @param {string} version */
+function summaryOf(records, version) {
+  const own = PARTS.filter(({ isFurther }) => !isFurther).map(({ name }) => records.get(name));
+  const notPassed = `The release check has not passed on ${version}`;
+  if (own.some((record) => record?.result !== 'passed')) return notPassed;
+  if (own.some((record) => record?.source !== own[0]?.source))
+    return `${notPassed}, because its parts ran on different sources`;
+  const hasFailure = [...records.values()].some(({ result }) => result === 'failed');
+  return `The release check has passed on ${version}${hasFailure ? ', but a further part has failed' : ''}`;
 }
 
-/** @param {string} root */
-function summaryOf(root) {
-  const records = PARTS.filter(({ isFurther }) => !isFurther).map(({ name }) => readRecord(root, name));
-  const [gate] = records;
-  const hasPassed = records.every((record) => record?.result === 'passed' && record.source === gate?.source);
-  if (hasPassed) return `**The release check has passed on ${gate?.version}, at commit ${gate?.commit}.**`;
-  return '**The release check has no record of a pass of all its parts on the same source.**';
+/** @param {PartRecord} record */
+function withRemarks({ part, result, reason, knownFailures: { length }, hasFailedBefore }) {
+  const remarks = [];
+  if (length > 0) remarks.push(`${length} known failure${length === 1 ? '' : 's'}`);
+  if (result === 'passed' && (hasFailedBefore || reason.startsWith('REPEATED'))) remarks.push('on a second try');
+  return `\`${part}\`${remarks.length > 0 ? ` (${remarks.join(', ')})` : ''}`;
 }
 
-/** Names the recorded parts that no claim rests on, so that the page shows every failure. @param {string} root @param {Set<string>} withRow */
-function othersOf(root, withRow) {
-  const others = PARTS.filter(({ name }) => !withRow.has(name) && readRecord(root, name) !== undefined);
-  const results = others.map(({ name }) => `\`${name}\` ${resultOf(root, name)}`);
-  return results.length === 0
-    ? 'The parts without a row have no record.'
-    : `Of the parts without a row, ${results.join('; ')}.`;
+/** @param {string} verb @param {string[]} parts @returns one sentence, or none for an empty list */
+function listOf(verb, parts) {
+  return parts.length > 0 ? [`These parts ${verb}: ${parts.join(', ')}.`] : [];
 }

@@ -80,39 +80,91 @@ test('test/README.md gives each directory of src/ the parts that a change to it 
   expect(names).toEqual(expect.arrayContaining(rows.flatMap(([, needed]) => quotedIn(needed!))));
 });
 
-test('a result in tested.md comes from its record, whatever the page said before', () => {
+const TESTED = 'docs/internals/tested.md';
+const ownParts = parts.filter(({ isFurther }) => !isFurther).map(({ name }) => name);
+const allPassed = Object.fromEntries(ownParts.map((name) => [name, {}]));
+
+/** Generates tested.md for version 1.2.3. Each record is a pass of that version, except for the fields that are given. */
+function pageWith(records: Record<string, object>, before = read(TESTED)): string {
   const copy = mkdtempSync(join(tmpdir(), 'keel-records-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(join(copy, path)), { recursive: true });
     writeFileSync(join(copy, path), text);
   };
-  const record = (part: string, result: string, source = 'same'): void => {
-    const knownFailures = part === 'ui' ? [{}, {}] : [];
-    const fields = { part, version: '1.2.3', commit: 'abcd', source, result, reason: '', knownFailures };
-    write(`test/records/${part}.json`, JSON.stringify(fields));
-  };
-  const PRINT_PAGE = `import('./scripts/release-check/tested-page.mjs').then((m) => console.log(m.withResults(process.argv[1])))`;
-  const page = () => execFileSync(process.execPath, ['-e', PRINT_PAGE, copy], { cwd: root, encoding: 'utf8' });
-  write('docs/internals/tested.md', read('docs/internals/tested.md').replaceAll('no record', 'passed'));
-  expect(page().match(/^(\||\*\*).*\bpassed\b.*/gm)).toBe(null);
+  write('package.json', '{ "version": "1.2.3" }');
+  write(TESTED, before);
+  const pass = { version: '1.2.3', commit: 'abcd', source: 'same', result: 'passed', reason: '', knownFailures: [] };
+  for (const [part, fields] of Object.entries(records))
+    write(`test/records/${part}.json`, JSON.stringify({ part, ...pass, ...fields }));
+  const PRINT_PAGE = `import('./scripts/release-check/tested-page.mjs').then((m) => process.stdout.write(m.withResults(process.argv[1])))`;
+  return execFileSync(process.execPath, ['-e', PRINT_PAGE, copy], { cwd: root, encoding: 'utf8' });
+}
 
-  for (const { name } of parts.filter(({ isFurther }) => !isFurther)) record(name, 'passed');
-  expect(page()).toContain('**The release check has passed on 1.2.3, at commit abcd.**');
-  expect(page()).toContain('| `ui` | passed on 1.2.3 at abcd, with 2 known failures |');
-  record('kill', 'failed');
-  expect(page()).toContain('`kill` failed on 1.2.3 at abcd');
-  record('faults', 'passed', 'other');
-  expect(page()).not.toContain('check has passed');
-  record('faults', 'failed');
-  expect(page()).not.toContain('check has passed');
-  expect(page()).toContain('| `faults` | failed on 1.2.3 at abcd |');
+const RESULT_LINE = /^\*\*The release check .*/m;
+
+function resultWith(records: Record<string, object>, before?: string) {
+  const [line] = RESULT_LINE.exec(pageWith(records, before))!;
+  const namesAfter = (words: string) => quotedIn(line.split(words)[1]?.split('.')[0] ?? '');
+  return {
+    line,
+    passed: namesAfter('These parts passed:'),
+    failed: namesAfter('These parts failed:'),
+    notRun: namesAfter('These parts did not run on it:'),
+  };
+}
+
+test('the result in tested.md comes from the records, whatever the page said before', () => {
+  const boasting = read(TESTED).replace(RESULT_LINE, '**The release check has passed.** These parts passed: `gate`.');
+  const result = resultWith({}, boasting);
+  expect(result).toMatchObject({ passed: [], failed: [], notRun: names });
+  expect(result.line).toContain('**The release check has not passed on 1.2.3.**');
 });
 
-test('each claim outside the gate names a part of the release check, or says that it has none', () => {
-  const rows = rowsUnder('## Checked for a release', 'docs/internals/tested.md');
-  expect(rows.length).toBeGreaterThan(20);
-  const cells = rows.map((cells) => cells[2]!.trim());
-  expect(cells.filter((cell) => cell !== 'none' && quotedIn(cell).length === 0)).toEqual([]);
-  expect(names).toEqual(expect.arrayContaining(cells.flatMap(quotedIn)));
+test('the records change one line of tested.md, and add no commit to it', () => {
+  const page = pageWith(allPassed);
+  expect(page.replace(RESULT_LINE, '')).toBe(read(TESTED).replace(RESULT_LINE, ''));
+  expect(page).not.toContain('abcd');
+});
+
+test('tested.md says that the release check has passed only if all its parts passed on one source of this version', () => {
+  expect(resultWith(allPassed).line).toContain('**The release check has passed on 1.2.3.**');
+  const { faults: _, ...withoutFaults } = allPassed;
+  const onOldVersion = Object.fromEntries(ownParts.map((name) => [name, { version: '1.2.2' }]));
+  const spoiled = [{ source: 'other' }, { result: 'failed' }].map((faults) => ({ ...allPassed, faults }));
+  for (const records of [withoutFaults, onOldVersion, ...spoiled])
+    expect(resultWith(records).line).toContain('**The release check has not passed on 1.2.3');
+});
+
+test('tested.md names each part once, and counts a further part on any source of this version', () => {
+  const { line, passed, failed, notRun } = resultWith({
+    ...allPassed,
+    hosts: { source: 'other' },
+    slips: { result: 'failed' },
+    chart: { version: '1.2.2' },
+    guest: { version: '1.2.2', result: 'failed' },
+  });
+  expect({ passed, failed }).toEqual({ passed: [...ownParts, 'hosts'], failed: ['slips'] });
+  expect([...passed, ...failed, ...notRun].sort()).toEqual([...names].sort());
+  expect(line).toContain('**The release check has passed on 1.2.3, but a further part has failed.**');
+});
+
+test('tested.md shows known failures and second tries', () => {
+  const { line } = resultWith({
+    ui: { knownFailures: [{}, {}] },
+    kube: { reason: 'REPEATED: a test' },
+    hosts: { knownFailures: [{}], hasFailedBefore: true },
+    slips: { result: 'failed', hasFailedBefore: true },
+  });
+  expect(line).toContain(
+    '`kube` (on a second try), `ui` (2 known failures), `hosts` (1 known failure, on a second try).',
+  );
+  expect(line).toContain('These parts failed: `slips`.');
+});
+
+test('each claim outside the gate names a part of the release check', () => {
+  const needed = rowsUnder('## Checked for a release', TESTED).map((cells) => quotedIn(cells.at(-1)!));
+  expect(needed.length).toBeGreaterThan(15);
+  expect(needed.filter((own) => own.length === 0)).toEqual([]);
+  expect(names).toEqual(expect.arrayContaining(needed.flat()));
 });
