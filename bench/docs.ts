@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/programs/binaries.js';
 import type { RoundReport, Row } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, sections, summaryRows, sustainedRows } from './summary.js';
+import { ceilingRows, isMainRound, sections, shortRows, summaryRows, sustainedRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -29,52 +29,58 @@ export function writeJson(file: string, report: Report): void {
 }
 
 const comparisons = (shown: readonly Row[]): string => rows(summaryRows(shown, 'Keel', 'etcd'));
+const short = (shown: readonly Row[]): string => rows(shortRows(shown, 'Keel', 'etcd'));
 
 export const mainTable = (rounds: readonly RoundReport[]): string => comparisons(sections(rounds).main);
 
 export function markdown({ machine, versions, rounds }: Report): string {
-  const { main, worse, others } = sections(rounds);
+  const { main, worse, better, others } = sections(rounds);
+  const ceilings = ceilingRows(rounds.filter(isMainRound)).map((row) => row.slice(0, 3));
   return `# Benchmarks
 
 Three members of Keel and three of etcd ${versions.etcd} run side by side on one machine, and sync their logs to its disk.
-\`npm run bench -- --write-docs\` measures both and writes this page. The repository's \`bench/README.md\` describes the method and each load.
+\`npm run bench -- --write-docs\` measures both and writes this page. The repository's \`bench/README.md\` has the method, and further figures.
 
 ${comparisons(main)}
 
-- **The ratio** is Keel's figure divided by etcd's. A row has a **verdict** only if the ratio's confidence interval excludes 1.
+- **The ratio** is Keel's figure divided by etcd's. A row has a **verdict** only if the ratio's confidence interval excludes 1. Further
+  tables show only that interval.
 - **Generator's CPU** is the load generator's share of the CPU time, with Keel and with etcd. A large share narrows the ratio.
-- **Compare figures only within a row**, because the machine's speed varies between rows. Only the ratios apply to other machines.
+- **Compare figures only within a row**, because rows differ in their generator, and the machine's speed varies. Only the ratios apply to other machines.
 
-## Where else Keel costs more
+## Where else Keel is worse
 
-${comparisons(worse)}
+${short(worse)}
 
-Some large requests, such as sorted lists, take two to nine times etcd's CPU time.
-The repository's \`test/suites/README.md\` lists the known cases.
+Some large requests, such as sorted lists, take up to nine times etcd's CPU time.
 
-## Other results
+## Where else Keel is better
 
-${comparisons(others)}
+${short(better)}
+
+## No clear difference
+
+${short(others)}
 
 ## For two minutes
 
-This is the highest rate of puts of 256 B that each store has held for two minutes within a p99 of 100 ms, in steps of 15 %.
-The stores were measured minutes apart, and the machine's speed varies. So these rates compare neither with each other nor with other rows.
+This is the highest rate of puts of 256 B that each store has held for two minutes within a p99 of 100 ms.
+It can exceed the first table's rate, because its generator needs far less CPU time than etcd's \`benchmark\` tool.
+The stores were measured minutes apart, so their rates give no ratio.
 
 ${rows(sustainedRows(rounds))}
 
 ## On larger machines
 
-etcd may be faster on more cores, because a Keel member does most of its work on one thread. The table shows the leader's CPU time per
-request. The ceiling is the rate at which its main thread would always be busy, with that row's load generator.
-Each row shows only the measurement with the median rate, which can understate Keel's CPU time by about a third.
+etcd may be faster on more cores, because a Keel member does most of its work on one thread. The table has that thread's time
+per request at the leader, and the rate at which it would always be busy. Each row rests on one measurement, which can understate Keel's CPU time by about a third.
 
-${rows(ceilingRows(rounds))}
+${rows(ceilings)}
 
 ## Machine and builds
 
 The machine had ${machine.memory} of memory, Linux ${machine.kernel} and ${machine.disk}. The last column is the share of all cores
-that other programs used just before each cluster started. On a quiet machine it is a few percent.
+that other programs used just before each cluster started.
 
 ${rows(originRows(rounds))}
 `;

@@ -125,6 +125,10 @@ const MAIN_ROWS = [
   'memory of a member that was never used',
 ];
 
+/** Whether a round gives one of the rows with which the page begins. */
+export const isMainRound = ({ name }: RoundReport): boolean =>
+  rowNamesOf(name).some((work) => MAIN_ROWS.includes(work));
+
 /** @returns the names of the published rows that a round gives */
 export const rowNamesOf = (round: string): string[] =>
   ROWS.filter(([name]) => name === round).map(([, , work = round]) => work);
@@ -148,13 +152,14 @@ export function summary(rounds: readonly RoundReport[], other: string): Row[] {
 }
 
 /** Divides the comparison with etcd among the tables of the page, so that each row is in one of them. */
-export function sections(rounds: readonly RoundReport[]): Record<'main' | 'worse' | 'others', Row[]> {
+export function sections(rounds: readonly RoundReport[]): Record<'main' | 'worse' | 'better' | 'others', Row[]> {
   const all = summary(rounds, 'etcd');
   const rest = all.filter(({ work }) => !MAIN_ROWS.includes(work));
   return {
     main: MAIN_ROWS.flatMap((work) => all.find((row) => row.work === work) ?? []),
     worse: rest.filter(({ comparison }) => comparison?.verdict === 'worse'),
-    others: rest.filter(({ comparison }) => comparison?.verdict !== 'worse'),
+    better: rest.filter(({ comparison }) => comparison?.verdict === 'better'),
+    others: rest.filter(({ comparison }) => comparison?.verdict !== 'worse' && comparison?.verdict !== 'better'),
   };
 }
 
@@ -165,6 +170,15 @@ export function summaryRows(shown: readonly Row[], ours: string, other: string):
     return [work, ...cellsOf(comparison, unit), shares.length > 0 ? `${shares.join(' and ')} %` : ''];
   });
   return [['work', ours, other, 'ratio', '95 % interval', 'verdict', "generator's CPU"], ...rows];
+}
+
+/** Rows of the summary that share their verdict, as a table with its head. */
+export function shortRows(shown: readonly Row[], ours: string, other: string): string[][] {
+  const rows = shown.map(({ work, unit, comparison }) => {
+    const [own, theirs, ratio, interval] = cellsOf(comparison, unit);
+    return [work, own!, theirs!, interval || ratio!];
+  });
+  return [['work', ours, other, 'ratio'], ...rows];
 }
 
 /** A figure without an interval, such as a percentile of too few calls, is not shown. */

@@ -5,9 +5,11 @@ import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED, toMetrics, withBackground } from '../../bench/metrics.js';
 import { parseOptions, sidesOf } from '../../bench/options.js';
 import { withFigures } from '../../bench/report.js';
-import { rowNamesOf, rowsOf, SUSTAINED } from '../../bench/summary.js';
+import { rowNamesOf, rowsOf, SUSTAINED, summary } from '../../bench/summary.js';
 import { Histogram } from '../../src/tools/bench/histogram.js';
 
+/** The first of these rows is in the page's first table, and the second is not. */
+const READS = 'linearizable reads, 1,000 clients';
 const RENEWALS = 'lease renewals, 200 clients';
 const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', operations: 1000, perSecond });
 const times = (count: number, slice: Metrics): Metrics[] => Array(count).fill(slice);
@@ -18,19 +20,19 @@ function page(name: string, keel: Metrics[], etcd: Metrics[]): string {
 }
 
 test('the benchmark page names its build, and shows a ratio with its interval and its verdict', () => {
-  const text = page(RENEWALS, times(4, rate(2000)), times(4, rate(1000)));
+  const text = page(READS, times(4, rate(2000)), times(4, rate(1000)));
   expect(text).toContain('| abc123 |');
   expect(text).toMatch(/clients \| 2,000 \/s \| 1,000 \/s \| 2\.00x \| 1\.\d\d to 2\.\d\d \| better \|/);
 });
 
 test('the benchmark page gives no verdict on a large ratio whose slices disagree', () => {
-  const text = page(RENEWALS, [9000, 500, 9000, 9000].map(rate), times(4, rate(1000)));
+  const text = page(READS, [9000, 500, 9000, 9000].map(rate), times(4, rate(1000)));
   expect(text).toMatch(/\| 1\.71x \| 0\.\d\d to [\d.]+ \| {2}\|/);
 });
 
 test("the benchmark page shows the generator's share of the CPU only where the load saturates the machine", () => {
   const runs = (generatorShare: number) => times(3, { ...rate(10), generatorShare });
-  expect(page(RENEWALS, runs(0.6), runs(0.35))).toContain('| 60 and 35 % |');
+  expect(page(READS, runs(0.6), runs(0.35))).toContain('| 60 and 35 % |');
   expect(page('puts of 256 B, 1 client', runs(0.6), runs(0.35))).not.toContain('60 and 35');
 });
 
@@ -41,24 +43,28 @@ test('the benchmark page shows a 99th percentile only if it rests on 10,000 call
     const slices = times(4, toMetrics({ done: calls, failed: 0, elapsedMs: 1000, latency }, 1e6, 'own'));
     return /light load: p99.*/.exec(page('1,000 puts per second of 3 KB', slices, slices))![0];
   };
-  expect(rowWith(2500)).toContain('| 8 ms | 8 ms | 1.00x |');
-  expect(rowWith(2499)).toContain('|  |  |  | too few samples |');
+  expect(rowWith(2500)).toMatch(/\| 8 ms \| 8 ms \| 0\.\d\d to 1\.\d\d \|/);
+  expect(rowWith(2499)).toContain('|  |  | too few samples |');
 });
 
 test('the benchmark page shows a loss where less is better', () => {
   const text = page('CPU to save 300 MB', times(3, amountOf(200, 'ms', '')), times(3, amountOf(100, 'ms', '')));
-  expect(text).toMatch(/\| CPU to save 300 MB \| 200 ms \| 100 ms \| 2\.00x \| .* \| WORSE \|/);
+  const section = text.split('\n## ').find((part) => part.startsWith('Where else Keel is worse'));
+  expect(section).toMatch(/\| CPU to save 300 MB \| 200 ms \| 100 ms \| 1\.\d\d to 2\.\d\d \|/);
 });
 
 test('the benchmark page begins with twelve rows, and shows every other row that etcd wins before the rest', () => {
   const report = readDocs();
-  const [main = '', worse = '', others = ''] = markdown(report).split('\n## ');
+  const [main = '', worse = '', better = '', others = ''] = markdown(report).split('\n## ');
   const namesIn = (text: string) => [...text.matchAll(/^\| (?!work )(.+?) \|/gm)].map(([, name]) => name);
   expect(namesIn(main)).toHaveLength(12);
-  expect(worse.match(/WORSE/g) ?? []).toHaveLength(namesIn(worse).length);
-  expect(others).not.toContain('WORSE');
+  const verdictsIn = (text: string) => {
+    const shown = summary(report.rounds, 'etcd').filter(({ work }) => namesIn(text).includes(work));
+    return [...new Set(shown.map(({ comparison }) => comparison?.verdict ?? 'none'))];
+  };
+  expect([worse, better, others].map(verdictsIn)).toEqual([['worse'], ['better'], ['none']]);
   const measured = report.rounds.flatMap(({ name }) => rowNamesOf(name));
-  expect(namesIn(main + worse + others).sort()).toEqual(measured.sort());
+  expect(namesIn(main + worse + better + others).sort()).toEqual(measured.sort());
 });
 
 test('the benchmark page shows the rate that each store has held for two minutes', () => {
@@ -84,13 +90,13 @@ test('the benchmark page says how much of the CPU other programs used, or that t
 });
 
 test('the benchmark page leaves out a pair in which a slice has failed', () => {
-  expect(page(RENEWALS, [FAILED, ...times(3, rate(10))], [rate(5), ...times(3, rate(10))])).toContain('| 1.00x |');
+  expect(page(READS, [FAILED, ...times(3, rate(10))], [rate(5), ...times(3, rate(10))])).toContain('| 1.00x |');
   expect(page(RENEWALS, [FAILED], [rate(5)])).toContain('| no result |');
 });
 
 test("the benchmark page derives the ceiling from the time of the leader's main thread", () => {
   const run = { ...rate(1), figures: { mainMicros: 20, leaderMicros: 30 } };
-  expect(page('puts', [run], [run])).toContain('| puts | 20 µs | 50,000 /s | 30 µs | 30 µs |');
+  expect(page(READS, [run], [run])).toContain(`| ${READS} | 20 µs | 50,000 /s |`);
 });
 
 test("a slice pays for its store's background work with time, CPU time and bytes", () => {
