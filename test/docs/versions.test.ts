@@ -13,11 +13,12 @@ const rows = read('docs/store/versions.md')
   .split('\n')
   .filter((line) => /^\| \d+\.\d+\.\d+ /.test(line))
   .map((line) => line.split('|').map((cell) => cell.trim()))
-  .map(([, version, , format, etcd, kubernetes]) => ({ version, format: Number(format), etcd, kubernetes }));
+  .map(([, version, , format]) => ({ version, format: Number(format) }));
 
-test('the table of versions begins with this version, and what it serves', () => {
+test('the table of versions begins with this version, and the page says what it serves', () => {
   const kubernetes = `${KUBERNETES_VERSION.major}.${KUBERNETES_VERSION.minor}`;
-  expect(rows[0]).toEqual({ version: KEEL_VERSION, format: KEEL_FORMAT, etcd: ETCD_VERSION, kubernetes });
+  expect(rows[0]).toEqual({ version: KEEL_VERSION, format: KEEL_FORMAT });
+  expect(read('docs/store/versions.md')).toContain(`the APIs of etcd ${ETCD_VERSION} and Kubernetes ${kubernetes}.`);
 });
 
 test('each earlier release has its fixture, and `npm run suite -- freeze` writes a missing one', () => {
