@@ -56,7 +56,7 @@ describe("the store's page", needs('chromium'), () => {
     await button(page, 'Edit').click();
     await page.locator('textarea').fill('mine');
     await member.client.delete('raced');
-    await page.getByText('There is no such key now').waitFor();
+    await page.getByText('was deleted after you began to edit it').waitFor();
     await save(page);
     await page.getByText('somebody deleted this key meanwhile').or(button(page, 'Edit')).waitFor();
     expect((await member.client.get('raced')).kvs).toEqual([]);
@@ -95,28 +95,27 @@ describe("the store's page", needs('chromium'), () => {
   test('broken JSON is saved over valid JSON only after a question', async () => {
     await member.client.put('settings', '{"a": 1}');
     const page = await browser.open(`${member.endpoint}/#key=settings`);
-    const questions: string[] = [];
-    page.on('dialog', (dialog) => void (questions.push(dialog.message()) === 1 ? dialog.dismiss() : dialog.accept()));
     const save = async (text: string): Promise<void> => {
       if (!(await page.locator('textarea').isVisible())) await button(page, 'Edit').click();
       await page.locator('textarea').fill(text);
       await button(page, 'Save').click();
     };
-    const saved = async (text: string): Promise<void> => {
+    const saved = async (text: string, isAsked = false): Promise<void> => {
       await save(text);
+      if (isAsked) await button(page, 'Save it anyway').click();
       await page.locator('pre', { hasText: text.slice(-4, -1) }).waitFor();
       expect(await stored('settings')).toBe(text);
     };
     await saved('{"a": 222}');
     await save('{"a": 333,}');
-    await expect.poll(() => questions).toEqual([expect.stringContaining('The stored value is JSON, and yours is not')]);
+    await page.getByText('The stored value is JSON, and yours is not').waitFor();
+    for (const key of ['Enter', 'Control+Enter', 'Enter']) await page.keyboard.press(key);
     expect([await stored('settings'), await page.locator('textarea').inputValue()]).toEqual([
       '{"a": 222}',
       '{"a": 333,}',
     ]);
-    await saved('{"a": 444,}');
+    await saved('{"a": 444,}', true);
     await saved('{"a": 555,,}');
-    expect(questions).toHaveLength(2);
     await page.close();
   });
 
@@ -195,7 +194,7 @@ describe("the store's page", needs('chromium'), () => {
     await page.locator('#search').fill('d');
     await item(page, 'a').waitFor({ state: 'detached' });
     await member.client.delete('draft');
-    await page.getByText('There is no such key now').waitFor();
+    await page.getByText('was deleted after you began to edit it').waitFor();
     expect(await editor.inputValue()).toBe('mine');
     page.once('dialog', (dialog) => void dialog.accept());
     await button(page, 'Close').click();

@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { fromText, toText } from '../api/bytes.js';
 import { needsLogin } from '../api/call.js';
 import { writeKey } from '../api/kv.js';
 import { openKey, selection } from '../state/place.js';
 import { useUnsaved } from '../state/unsaved.js';
 import { Dialog } from './dialog.js';
+import { MAY_NOT_WRITE, useJob } from './job.js';
 
 /** Button that asks for a new key and its value. */
 export function NewKey(): JSX.Element {
@@ -21,44 +22,56 @@ export function NewKey(): JSX.Element {
 }
 
 function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
-  const [error, setError] = useState('');
+  const job = useJob('write', MAY_NOT_WRITE);
+  const valueBox = useRef<HTMLTextAreaElement>(null);
   const [isChanged, setChanged] = useState(false);
   const saved = useUnsaved(isChanged);
   const { kind, bytes } = selection.value;
   const prefix = kind === 'below' ? bytes : bytes.slice(0, bytes.lastIndexOf('/') + 1);
-  const create = async (event: SubmitEvent): Promise<void> => {
+  const create = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const key = fromText(String(form.get('key')));
     // Forms send lines as CRLF.
     const value = fromText(String(form.get('value')).replaceAll('\r\n', '\n'));
-    try {
+    job.run(async () => {
       const result = await writeKey(key, value, null);
-      if (!result.done) return setError('There is a key of this name already.');
+      if (!result.done) throw new Error('There is a key of this name already.');
       saved();
       onEnd();
       openKey(key);
-    } catch (err) {
-      setError((err as Error).message);
-    }
+    });
+  };
+  // The name is filled in, so a second Enter on the button "New key" would create an empty key.
+  const toValue = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter' || event.isComposing) return;
+    event.preventDefault();
+    if (!event.repeat) valueBox.current?.focus();
   };
   return (
-    <Dialog label="New key" onClose={onEnd} isChanged={isChanged} isAway={needsLogin.value}>
-      <form onInput={() => setChanged(true)} onSubmit={(event) => void create(event)}>
+    <Dialog label="New key" onClose={onEnd} isChanged={isChanged} isBusy={job.isRunning} isAway={needsLogin.value}>
+      <form onInput={() => setChanged(true)} onSubmit={create}>
         <label>
           Key
-          <input name="key" required spellcheck={false} autocomplete="off" defaultValue={toText(prefix) ?? ''} />
+          <input
+            name="key"
+            required
+            spellcheck={false}
+            autocomplete="off"
+            defaultValue={toText(prefix) ?? ''}
+            onKeyDown={toValue}
+          />
         </label>
         <label>
           Value
-          <textarea name="value" rows={8} spellcheck={false} />
+          <textarea ref={valueBox} name="value" rows={8} spellcheck={false} />
         </label>
-        {error !== '' && <p role="alert">{error}</p>}
+        {job.error !== '' && <p role="alert">{job.error}</p>}
         <div class="actions">
           <button type="submit" class="main">
             Create
           </button>
-          <button type="button" onClick={onEnd}>
+          <button type="button" disabled={job.isRunning} onClick={onEnd}>
             Cancel
           </button>
         </div>

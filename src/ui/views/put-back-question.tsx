@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { shown } from '../api/bytes.js';
+import { needsLogin } from '../api/call.js';
 import type { Entry } from '../api/kv.js';
 import { writeKey } from '../api/kv.js';
 import { Dialog } from './dialog.js';
+import { MAY_NOT_WRITE, useJob } from './job.js';
 import { grouped } from './number-formats.js';
 import { ValueDiff } from './value-diff.js';
 
@@ -18,20 +20,15 @@ interface Props {
 export function PutBackQuestion({ older, newest, onEnd }: Props): JSX.Element {
   // The watch keeps `newest` current. The diff and the write's guard stay with the state about which the user was asked.
   const [seen] = useState(newest);
-  const [error, setError] = useState(leaseObjection(older, seen));
-  const [isBusy, setBusy] = useState(false);
+  const job = useJob('write', MAY_NOT_WRITE);
+  const error = leaseObjection(older, seen) || job.error;
   const putBack = async (): Promise<void> => {
-    setBusy(true);
-    try {
-      const { done } = await writeKey(older.key, older.value, seen);
-      if (done) onEnd(true);
-      else setError('Nothing was written: somebody changed this key meanwhile. Look at it first.');
-    } catch (err) {
-      setError((err as Error).message);
-    }
+    const { done } = await writeKey(older.key, older.value, seen);
+    if (done) onEnd(true);
+    else throw new Error('Nothing was written: somebody changed this key meanwhile. Look at it first.');
   };
   return (
-    <Dialog label="Put back a version" onClose={() => onEnd(false)}>
+    <Dialog label="Put back a version" onClose={() => onEnd(false)} isBusy={job.isRunning} isAway={needsLogin.value}>
       <p>
         Put <code>{shown(older.key)}</code> back to its value of revision {grouped(older.modRevision)}?
       </p>
@@ -39,11 +36,11 @@ export function PutBackQuestion({ older, newest, onEnd }: Props): JSX.Element {
       {error !== '' && <p role="alert">{error}</p>}
       <div class="actions">
         {error === '' && (
-          <button type="button" class="main" disabled={isBusy} onClick={() => void putBack()}>
+          <button type="button" class="main" disabled={job.isRunning} onClick={() => job.run(putBack)}>
             Put back
           </button>
         )}
-        <button type="button" onClick={() => onEnd(false)}>
+        <button type="button" disabled={job.isRunning} onClick={() => onEnd(false)}>
           {error === '' ? 'Cancel' : 'Close'}
         </button>
       </div>
