@@ -1,0 +1,82 @@
+import type { Bytes } from './bytes.js';
+import { prefixEnd, toBase64 } from './bytes.js';
+import { read, write } from './call.js';
+import type { KeyRange } from './kv.js';
+import type { Header, TxnAnswer } from './messages.js';
+import { scan } from './scan.js';
+
+/** Keel stores quotas and limits below this prefix. `keelctl undo` would not bring them back. */
+export const RESERVED = '__keel/';
+
+/** The keys of a prefix at one revision, about which the user is asked. */
+export interface DeletePlan {
+  readonly prefix: Bytes;
+  readonly revision: number;
+  readonly keys: number;
+  readonly leased: number;
+}
+
+export interface Deleted {
+  readonly revision: number;
+  readonly keys: number;
+}
+
+interface DeleteAnswer {
+  readonly header: Header;
+  readonly responses?: readonly { readonly response_delete_range: { readonly deleted?: string } }[];
+}
+
+/** Returns the ranges of a prefix without Keel's own keys, which an etcd would delete with the others. */
+function partsOf(prefix: Bytes): { from: Bytes; end: Bytes }[] {
+  if (prefix === '') throw new Error('The whole store cannot be deleted here.');
+  if (prefix.startsWith(RESERVED)) {
+    throw new Error('These keys hold the quotas and limits of Keel. Remove them with keelctl quota and keelctl limit.');
+  }
+  if (!RESERVED.startsWith(prefix)) return [{ from: prefix, end: prefixEnd(prefix) }];
+  return [
+    { from: prefix, end: RESERVED },
+    { from: prefixEnd(RESERVED), end: prefixEnd(prefix) },
+  ];
+}
+
+function rangesOf(prefix: Bytes): KeyRange[] {
+  return partsOf(prefix).map(({ from, end }) => ({ key: toBase64(from), range_end: toBase64(end) }));
+}
+
+/** Counts the keys of a prefix, and tells whether the comparisons hold at the same revision. */
+async function count(prefix: Bytes, compare: readonly object[]) {
+  const counts = rangesOf(prefix).map((range) => ({ request_range: { ...range, count_only: true } }));
+  const answer = await read<TxnAnswer>('kv/txn', { compare, success: counts, failure: counts });
+  const keys = (answer.responses ?? []).reduce((sum, one) => sum + Number(one.response_range?.count ?? 0), 0);
+  return { keys, revision: Number(answer.header.revision), holds: answer.succeeded === true };
+}
+
+export async function planDelete(prefix: Bytes, stop: AbortSignal): Promise<DeletePlan> {
+  const noLeases = rangesOf(prefix).map((range) => ({ ...range, target: 'LEASE', result: 'EQUAL', lease: '0' }));
+  const { keys, revision, holds } = await count(prefix, noLeases);
+  let leased = 0;
+  for (const part of holds ? [] : partsOf(prefix)) {
+    // With keys_only, etcd 3.7 leaves out the leases.
+    for await (const { entries } of scan({ ...part, revision }, stop)) {
+      leased += entries.filter(({ lease }) => lease !== '0').length;
+    }
+  }
+  return { prefix, revision, keys, leased };
+}
+
+/**
+ * Deletes the keys of a plan in one transaction, whose guard fails if a key was added or changed since the plan. No comparison sees a
+ * deleted key, so the keys are counted again first. If a key goes between that count and the transaction, the others are deleted.
+ * @returns null if the prefix has changed, and nothing was deleted
+ */
+export async function deletePrefix({ prefix, revision, keys }: DeletePlan): Promise<Deleted | null> {
+  if ((await count(prefix, [])).keys !== keys) return null;
+  const ranges = rangesOf(prefix);
+  const { header, responses = [] } = await write<DeleteAnswer>('kv/txn', {
+    compare: ranges.map((range) => ({ ...range, target: 'MOD', result: 'LESS', mod_revision: String(revision + 1) })),
+    success: ranges.map((range) => ({ request_delete_range: range })),
+  });
+  const deleted = responses.reduce((sum, one) => sum + Number(one.response_delete_range.deleted ?? 0), 0);
+  // A transaction that deletes nothing has no revision of its own, so its header names somebody else's write.
+  return deleted === 0 ? null : { revision: Number(header.revision), keys: deleted };
+}
