@@ -12,6 +12,7 @@ import { KeyTree } from './key-tree.js';
 import { LeasesView } from './leases.js';
 import { Login } from './login.js';
 import { MemberTable } from './member-table.js';
+import { PrefixTools } from './prefix-tools.js';
 import { Timeline } from './timeline.js';
 import { TopView } from './top.js';
 
@@ -69,6 +70,7 @@ function Keys(): JSX.Element {
     <main class={kind === 'key' ? 'keys has-key' : 'keys'}>
       <KeyTree />
       {kind === 'key' ? <KeyPanel key={bytes} name={bytes} /> : <ChangeList />}
+      {kind === 'below' && <PrefixTools prefix={bytes} />}
     </main>
   );
 }
