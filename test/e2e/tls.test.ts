@@ -416,7 +416,7 @@ describe('a member with TLS refuses', () => {
     ['no such file', { certFile: 'nowhere', keyFile: 'k' }, 'open nowhere: no such file or directory'],
     [
       'both restrictions',
-      { certFile: 'c', keyFile: 'k', clientCertAuth: true, allowedCns: ['a'], allowedHostnames: ['b'] },
+      { certFile: 'c', keyFile: 'k', trustedCaFile: 'ca', allowedCns: ['a'], allowedHostnames: ['b'] },
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a"], hostnames=["b"])',
     ],
     ['a year of none', { auto: true, autoYears: 0 }, 'selfSignedCertValidity is invalid,it should be greater than 0'],

@@ -9,13 +9,15 @@ import { moved } from './start-options.js';
 /** The flags of some options. */
 type Flags = Partial<Record<keyof TlsOptions, string>>;
 
-const CLIENT_FILTERS: Flags = {
+const CLIENT_CHECKS: Flags = {
+  clientCertAuth: '--client-cert-auth',
   crlFile: '--client-crl-file',
   allowedCns: '--client-cert-allowed-cn',
   allowedHostnames: '--client-cert-allowed-hostname',
 };
 
-const PEER_FILTERS: Flags = {
+const PEER_CHECKS: Flags = {
+  clientCertAuth: '--peer-client-cert-auth',
   crlFile: '--peer-crl-file',
   allowedCns: '--peer-cert-allowed-cn',
   allowedHostnames: '--peer-cert-allowed-hostname',
@@ -34,21 +36,20 @@ export function checkTlsIsUsed(options: StartOptions): void {
   if (lacksTls([...apiUrls, ...listenMetricsUrls])) {
     const flags = {
       trustedCaFile: '--trusted-ca-file',
-      ...CLIENT_FILTERS,
+      ...CLIENT_CHECKS,
       certFile: '--cert-file',
       auto: '--auto-tls',
     };
     refuse(clientTls, flags, noClientTls);
   }
   // A certificate and a CA stay allowed, because the member needs them to reach the peers that have moved to TLS before it.
-  if (lacksTls(options.listenPeerUrls ?? moved.listenPeerUrls)) {
-    const flags = { clientCertAuth: '--peer-client-cert-auth', ...PEER_FILTERS };
-    refuse(peerTls, flags, 'no peer URL has TLS; use https in --listen-peer-urls');
-  }
-  if (!clientTls.trustedCaFile && !clientTls.clientCertAuth)
-    refuse(clientTls, CLIENT_FILTERS, 'clients are not asked for a certificate; add --trusted-ca-file');
-  if (!peerTls.trustedCaFile && !peerTls.clientCertAuth)
-    refuse(peerTls, PEER_FILTERS, 'peers are not asked for a certificate; add --peer-trusted-ca-file');
+  if (lacksTls(options.listenPeerUrls ?? moved.listenPeerUrls))
+    refuse(peerTls, PEER_CHECKS, 'no peer URL has TLS; use https in --listen-peer-urls');
+  // With --client-cert-auth, etcd falls back on the system's CAs, which issue certificates to anybody.
+  if (!clientTls.trustedCaFile)
+    refuse(clientTls, CLIENT_CHECKS, "no CA is named for the clients' certificates; add --trusted-ca-file");
+  if (!peerTls.trustedCaFile)
+    refuse(peerTls, PEER_CHECKS, "no CA is named for the peers' certificates; add --peer-trusted-ca-file");
 }
 
 function lacksTls(urls: readonly string[]): boolean {

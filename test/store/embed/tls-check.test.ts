@@ -28,10 +28,18 @@ test.each<[string, StartOptions]>([
   ['--trusted-ca-file, --cert-file would', { clientTls: mutual, peerTls: mutual, listenPeerUrls: [HTTPS] }],
   [`--peer-client-cert-auth ${NO_PEER_TLS}`, { peerTls: { ...mutual, clientCertAuth: true } }],
   [`--peer-cert-allowed-cn ${NO_PEER_TLS}`, { peerTls: { ...mutual, allowedCns: ['a'] } }],
-  ...[{ crlFile }, { allowedCns: ['a'] }, { allowedHostnames: ['a'] }].flatMap((filter): [string, StartOptions][] => [
-    ['add --trusted-ca-file', { clientTls: { ...pair, ...filter }, listenClientUrls: [HTTPS] }],
-    ['add --peer-trusted-ca-file', { peerTls: { ...pair, ...filter }, listenPeerUrls: [HTTPS] }],
-  ]),
+  ['--client-cert-auth would', { clientTls: { auto: true, clientCertAuth: true }, listenClientUrls: [HTTPS] }],
+  ['--peer-client-cert-auth would', { peerTls: { auto: true, clientCertAuth: true }, listenPeerUrls: [HTTPS] }],
+  [
+    'add --trusted-ca-file',
+    { clientTls: { ...pair, clientCertAuth: true }, listenClientUrls: [], listenMetricsUrls: [HTTPS] },
+  ],
+  ...[{ clientCertAuth: true }, { crlFile }, { allowedCns: ['a'] }, { allowedHostnames: ['a'] }].flatMap(
+    (filter): [string, StartOptions][] => [
+      ['add --trusted-ca-file', { clientTls: { ...pair, ...filter }, listenClientUrls: [HTTPS] }],
+      ['add --peer-trusted-ca-file', { peerTls: { ...pair, ...filter }, listenPeerUrls: [HTTPS] }],
+    ],
+  ),
 ])(
   'a member does not start with a TLS setting that protects no port, and writes nothing: %s (%#)',
   async (why, options) => {

@@ -81,7 +81,7 @@ export const MANUAL_BUGS: readonly GateBug[] = [
     from: 'clientTls(tls, serves, url, log) : null',
     to: "clientTls(serves === 'metrics' ? { ...tlsDefaults, certFile: tls.certFile, keyFile: tls.keyFile } : tls, serves, url, log) : null",
     test: 'test/e2e/protections/server.test.ts',
-    title: "--client-cert-auth alone requires a certificate of the system's CAs from clients",
+    title: '--client-cert-auth requires a certificate of its CA from clients',
   },
   {
     name: 'any-user-sets-limits',

@@ -16,9 +16,9 @@ export interface TlsSettings extends TlsVersions {
   /** Certificate for dialing peers. Default: `certFile`. */
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
-  /** Authorities, PEM. With it, or with `clientCertAuth`, a client must have a certificate signed by one of them. */
+  /** Authorities, PEM. With it, a client must have a certificate signed by one of them. */
   readonly trustedCaFile: string;
-  /** Require a client certificate. Without `trustedCaFile` the system's authorities are trusted. */
+  /** The common name of a client's certificate is its user. Needs `trustedCaFile`. */
   readonly clientCertAuth: boolean;
   /** Certificate revocation list, DER or PEM. */
   readonly crlFile: string;
@@ -69,9 +69,4 @@ export function checkSettings({ certFile, keyFile, allowedCns, allowedHostnames 
       `AllowedCNs and AllowedHostnames are mutually exclusive (cns=${list(allowedCns)}, hostnames=${list(allowedHostnames)})`,
     );
   }
-}
-
-/** Whether a client must have a certificate. */
-export function requestsCertificate({ trustedCaFile, clientCertAuth }: TlsSettings): boolean {
-  return trustedCaFile !== '' || clientCertAuth;
 }

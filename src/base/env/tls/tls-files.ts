@@ -4,7 +4,7 @@ import { read, readAuthorities, readPair } from './files.js';
 import type { Revocations } from './revocation.js';
 import { readRevocations } from './revocation.js';
 import type { TlsSettings } from './settings.js';
-import { checkSettings, requestsCertificate } from './settings.js';
+import { checkSettings } from './settings.js';
 import type { Credentials } from './trust.js';
 import { credentialsOf } from './trust.js';
 import { Watched } from './watched.js';
@@ -51,12 +51,12 @@ export class TlsFiles {
   get credentials(): Credentials {
     const [pair, authorities] = [this.#pair.get(), this.authorities.get()];
     if (this.#made?.pair === pair && this.#made.authorities === authorities) return this.#made.credentials;
-    const { ciphers, minVersion, maxVersion, selfSigned } = this.settings;
+    const { ciphers, minVersion, maxVersion, selfSigned, trustedCaFile } = this.settings;
     const options = { ...pair, ...authorities, minVersion, maxVersion, ...(ciphers === '' ? {} : { ciphers }) };
     const credentials =
       this.#role === 'dialer'
         ? credentialsOf(options, !selfSigned)
-        : credentialsOf({ ...options, ...OF_SERVER }, requestsCertificate(this.settings));
+        : credentialsOf({ ...options, ...OF_SERVER }, trustedCaFile !== '');
     this.#made = { pair, authorities, credentials };
     return credentials;
   }

@@ -6,7 +6,12 @@ const OWN_CALLS = { inert: 'the gateway runs in the same process' };
 export const SECURITY = group('Security', [
   ['cert-file', 'string', '', 'Path to the client server TLS cert file.'],
   ['key-file', 'string', '', 'Path to the client server TLS key file.'],
-  ['client-cert-auth', 'bool', 'false', 'Enable client cert authentication.'],
+  [
+    'client-cert-auth',
+    'bool',
+    'false',
+    "Take the common name of a client's certificate as its user. Needs --trusted-ca-file.",
+  ],
   ['client-cert-file', 'string', '', 'Cert file of this member as a client, else --cert-file.', OWN_CALLS],
   ['client-key-file', 'string', '', 'Key file of this member as a client, else --key-file.', OWN_CALLS],
   ['client-crl-file', 'string', '', 'Path to the client certificate revocation list file, DER or PEM.'],
@@ -15,7 +20,7 @@ export const SECURITY = group('Security', [
   ['auto-tls', 'bool', 'false', 'Client TLS using generated certificates.'],
   ['peer-cert-file', 'string', '', 'Path to the peer server TLS cert file.'],
   ['peer-key-file', 'string', '', 'Path to the peer server TLS key file.'],
-  ['peer-client-cert-auth', 'bool', 'false', 'Enable peer client cert authentication.'],
+  ['peer-client-cert-auth', 'bool', 'false', 'Require a certificate from peers. Needs --peer-trusted-ca-file.'],
   ['peer-client-cert-file', 'string', '', 'Cert file for connections to peers, else --peer-cert-file.'],
   ['peer-client-key-file', 'string', '', 'Key file for connections to peers, else --peer-key-file.'],
   ['peer-trusted-ca-file', 'string', '', 'Path to the peer server TLS trusted CA file.'],

@@ -163,17 +163,17 @@ export function tlsRows(ca: Authority): Protection<Server>[] {
       rejects: [...atClientPorts(ann), ...atClientPorts(null), ...asPeer(stranger), at('peer', null)],
     },
     {
-      title: "--client-cert-auth alone requires a certificate of the system's CAs from clients, and none from peers",
-      flags: [...pairs, '--client-cert-auth'],
-      env: asSystemCa(ca),
+      title:
+        '--client-cert-auth requires a certificate of its CA from clients, whose name is the user, and none from peers',
+      flags: [...pairs, '--client-cert-auth', `--trusted-ca-file=${ca.caFile}`],
+      env: asSystemCa(otherCa),
       admits: [...atClientPorts(ann), at('peer', null), listsUsers(root)],
       rejects: [...atClientPorts(null), ...atClientPorts(stranger), listsUsers(ann)],
     },
     {
-      title:
-        "--peer-client-cert-auth alone requires a certificate of the system's CAs from peers, and none from clients",
-      flags: [...pairs, '--peer-client-cert-auth'],
-      env: asSystemCa(ca),
+      title: '--peer-client-cert-auth requires a certificate of its CA from peers, and none from clients',
+      flags: [...pairs, '--peer-client-cert-auth', `--peer-trusted-ca-file=${ca.caFile}`],
+      env: asSystemCa(otherCa),
       admits: [...asPeer(ann), ...atClientPorts(null)],
       rejects: [at('peer', null), ...asPeer(stranger), withoutTls('peer')],
     },
