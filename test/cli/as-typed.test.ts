@@ -118,18 +118,17 @@ test('an interactive watch names the line that it rejects, and what ended it', a
   expect(err).toMatch(/unexpected argument "c".*unexpected argument "now".*standard input has ended/s);
 });
 
-test('a password is not taken from a closed input, nor from a part of the input', async () => {
+test('a password is not taken from a closed input, an empty text, or a part of the input', async () => {
   const { run } = await startStore();
   await run('user add ann:old');
   for (const line of ['user add bob', 'user passwd ann']) {
-    for (const stdin of ['', 'two words\n', 'one\u3000word\n', 'two\nlines\n'])
+    for (const stdin of ['', '\n', 'two words\n', 'one\u3000word\n', 'two\nlines\n'])
       expect((await run(`${line} --interactive=false`, { stdin })).code, `${line} ${stdin}`).not.toBe(0);
   }
   expect((await run('--user ann get k')).err).toContain('standard input has ended before the password');
+  for (const line of ['user add bob:', 'user add bob', 'user add bob --interactive=false'])
+    expect((await run(line, { stdin: '\n' })).err, line).toMatch(/empty password.*--no-password/);
   expect((await run('user list')).out).toBe('ann\n');
-  // A change to an empty password would lock the user out. etcd's own tests add a user with one.
-  expect((await run('user passwd ann --interactive=false', { stdin: '\n' })).err).toContain('empty password');
-  expect((await run('user add bob --interactive=false', { stdin: '\n' })).code).toBe(0);
   for (const stdin of ['new', 'new\r\nnew\r\n'])
     expect((await run('user passwd ann --interactive=false', { stdin })).code).toBe(0);
 });

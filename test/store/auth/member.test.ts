@@ -1,11 +1,12 @@
 // @module-tag extended
 import { createHmac, generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hashSync } from 'bcryptjs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { WatchRequest } from '../../../src/base/wire/index.js';
-import { Auth, KV, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
+import { Auth, KV, Maintenance, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';
 import type { MemberConfig } from '../../../src/index.js';
 import { RawClient } from '../../support/clients/raw-client.js';
 import { needsSystem } from '../../support/vitest/systems.js';
@@ -48,6 +49,38 @@ async function start(config: Partial<MemberConfig> = {}): Promise<{ member: Test
 const watch = (key: string): WatchRequest => ({
   kind: WatchKind.CREATE,
   request: WatchCreateRequest.make({ key }),
+});
+
+describe('an empty password', () => {
+  it('does not log in, even if its hash is stored', async () => {
+    mkdirSync(dir, { recursive: true });
+    writeFileSync(join(dir, 'hash'), hashSync('', 4));
+    const member = await startTestMember({ initialRootPasswordFile: join(dir, 'hash') });
+    const caller = new RawClient(member.endpoint);
+    open.push(
+      () => member.stop(),
+      () => caller.close(),
+    );
+    for (const password of ['', '\0', `${'\0'.repeat(72)}ignored`])
+      expect(await caller.login('root', password), JSON.stringify(password)).toContain('authentication failed');
+  });
+
+  it('gives a new user no hash, so that an etcd or an earlier release accepts no login either', async () => {
+    const { caller } = await start();
+    expect((await caller.ask(Auth.UserAdd, { name: 'bob', password: '' }, 'root')).ok).toBe(true);
+    const tap = caller.stream(Maintenance.Snapshot, 'root');
+    tap.send({});
+    let snapshot = '';
+    for (let isLast = false; !isLast; ) {
+      const { blob, remainingBytes } = (await tap.next())!;
+      snapshot += Buffer.from(blob).toString('latin1');
+      isLast = Number(remainingBytes) === 0;
+    }
+    // Only root and alice have one.
+    expect(new Set(snapshot.match(/\$2a\$04\$.{53}/g)).size).toBe(2);
+    await caller.ask(Auth.UserChangePassword, { name: 'bob', password: 'b' }, 'root');
+    expect(await caller.login('bob', 'b')).toBe('OK');
+  });
 });
 
 describe('an open watch after its user lost the permission', () => {

@@ -1,6 +1,8 @@
 const OTHER_RELEASE = 'expects the version of the tests, 3.7.4, where Keel and etcdctl report 3.7.5';
 const WHOLE_MEMBER_SLEEPS = "a failpoint's sleep stops the whole member, where etcd stops one goroutine";
 const IDLE_LEADER = 'an idle leader of Keel saves nothing, so it does not reach the failpoint raftBeforeSave';
+const EMPTY_PASSWORD =
+  'expects an unsafe default: `user add` takes an empty line for a password, where keelctl asks for --no-password';
 
 /** A test that does not pass: the result, the name, a text of the output, and the reason. */
 type Known = readonly ['failed' | 'skipped', RegExp, string, string];
@@ -89,6 +91,8 @@ const SEEN_IN_0_13: readonly Known[] = [
     'custom sort orders',
     'keelctl sends `--sort-by` with an order, which RangeStream rejects',
   ],
+  ['failed', /^TestUserAdd_Simple\/.*\/no_password_without_noPassword_set$/, 'empty password', EMPTY_PASSWORD],
+  ['failed', /^TestCtlV3AuthCertCN(AndUsername)?$/, 'empty password', EMPTY_PASSWORD],
 ];
 
 /** The known results, by the release in which they were seen. */

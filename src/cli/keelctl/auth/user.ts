@@ -17,6 +17,8 @@ const { Auth } = wire;
 async function runAdd(context: Context, args: string[]): Promise<void> {
   const given = args[0]!;
   const { name, password, noPassword } = await newUser(context, given);
+  if (password === '' && !noPassword)
+    throw badArgs(`empty password for ${name}; give a password, or --no-password for a user with a certificate`);
   const request = { name, password, options: { noPassword } };
   const reply = await orFail(call(context, Auth.UserAdd, request, 'write'));
   const simple = (): string => `User ${name} created\n`;
@@ -50,7 +52,8 @@ async function newPassword({ flags, io }: Context, name: string): Promise<string
 
 async function askTwice(io: Io, name: string): Promise<string> {
   const first = await askPassword(io, `Password of ${name}: `);
-  if (first === '') throw badArgs('empty password');
+  // The command rejects an empty password, so it needs no confirmation.
+  if (first === '') return first;
   const second = await askPassword(io, `Type password of ${name} again for confirmation: `);
   if (first !== second) throw badArgs('given passwords are different');
   return first;

@@ -1,4 +1,5 @@
 import type { Env } from '../../../base/util/interfaces/env.js';
+import { PASSWORD_BYTES_MAX } from '../../../base/util/interfaces/env.js';
 import type { Logger } from '../../../base/util/interfaces/log.js';
 import { hostOfRemote } from '../../../base/util/net/addresses.js';
 import {
@@ -29,6 +30,8 @@ export interface AuthCallsParts {
 }
 
 const LOGGED_CHARS_MAX = 256;
+/** bcrypt repeats a password and its closing NUL, so a password of NULs has the hash of the empty one. */
+const EMPTY_TO_BCRYPT = /^\0*$/;
 
 /** Auth service of the member. Hashes and checks passwords before it proposes anything, so that no password is in the log. */
 export class AuthCalls implements AuthApi {
@@ -71,7 +74,8 @@ export class AuthCalls implements AuthApi {
       const body = AuthUserAddRequest.encode({ ...req, password: '', hashedPassword });
       this.#proposer.propose(InternalKind.AUTH_USER_ADD, body, done, ctx);
     };
-    if (req.options?.noPassword === true) return propose('');
+    // etcd hashes an empty password, which then logs in. It is not refused, since some clients have no other way to add a certificate's user.
+    if (req.options?.noPassword === true || req.password === '') return propose('');
     // Check the permission here as well as at apply, so that nobody without it can make us hash passwords.
     this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
   }
@@ -105,6 +109,8 @@ export class AuthCalls implements AuthApi {
     const user = this.#auth.user(name);
     if (user === undefined) return failed();
     if (user.options?.noPassword === true) return done.fail(authRefusal('no-password-user'));
+    // An etcd or an earlier release may have stored the hash of an empty password.
+    if (EMPTY_TO_BCRYPT.test(password.slice(0, PASSWORD_BYTES_MAX))) return failed();
     const { revision } = this.#auth;
     const succeeded = (): void => {
       this.#limiter.succeeded(who);
