@@ -57,18 +57,20 @@ auth:
     # If either of these two is set, clients need a certificate from the CA. The CA's file is ca.crt by default.
     enableAuthentication: false
     caFilename: ""
-  # TLS between the members, with the same values. Members with a certificate from certManager always authenticate each other.
+  # TLS between the members, with the same values.
   peer:
     # true or false. By default, a new cluster has TLS, and a cluster that has data stays as it is.
     # Without another source, the chart generates the certificate. `helm template` cannot keep one, so with it the default is false.
     secureTransport: ""
+    # Asks for the generated certificate. Members that already run with self-signed ones keep those until replicaCount is 0.
     useAutoTLS: false
+    # The Secret also needs the CA's file, since the members check each other's certificates even without enableAuthentication.
     existingSecret: ""
     certFilename: cert.pem
     certKeyFilename: key.pem
     enableAuthentication: false
     caFilename: ""
-    # Only peers whose certificate has this common name are accepted. Set it if the CA of existingSecret also signs clients' certificates.
+    # By default, a peer's certificate must cover the DNS name of the first pod. With this value, it must have this common name instead.
     allowedCommonName: ""
 
 # Asks cert-manager for the certificate of each port that has secureTransport and no other source.
@@ -113,7 +115,8 @@ restore:
 # periodic keeps the history for a period of time, and revision keeps a number of revisions. A retention of 0 keeps all history.
 autoCompactionMode: periodic
 # adaptive keeps an hour, or less if the history would fill the quota. It implies defrag.enabled.
-autoCompactionRetention: adaptive
+# auto means adaptive, except that data from Bitnami's chart keeps all history, as it did there.
+autoCompactionRetention: auto
 defrag:
   # Sets --auto-defrag, which needs no schedule.
   enabled: false

@@ -10,7 +10,7 @@ import { PREVIOUS_VERSION } from '../../support/releases/versions.js';
 import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
-import { releasedChart } from './changes.js';
+import { releasedChart, SELF_SIGNED } from './changes.js';
 import { operatorCrds } from './crds.js';
 import { CHART, ETCD_CHART, helm, objectsIn, parentChart, kubectl as runKubectl, temporaryFolder } from './helm.js';
 
@@ -46,6 +46,7 @@ const OTHER_VALUES = [
     replicaCount: 0,
     persistence: { enabled: false },
     auth: tls({ useAutoTLS: true }),
+    extraEnvVars: [SELF_SIGNED],
     serviceAccount: { create: false },
     networkPolicy: on,
   },

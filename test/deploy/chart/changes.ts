@@ -27,6 +27,8 @@ export const CLIENT_TLS = {
   certKeyFilename: 'tls.key',
 };
 export const PEER_TLS = { ...CLIENT_TLS, enableAuthentication: true, allowedCommonName: 'keel-member' };
+/** The variable with which `auth.peer.useAutoTLS` gives each member a self-signed certificate. */
+export const SELF_SIGNED = { name: 'ETCD_PEER_AUTO_TLS', value: 'true' };
 
 /** Every change among these choices has to work, also without the chart's checks. */
 export const CHANGEABLE: Features = {

@@ -7,7 +7,7 @@ import { ApiServer } from '../../support/servers/kube-apiserver.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 import type { Features, Values } from './changes.js';
-import { CHANGEABLE, drawChange, drawChoices, merged, PEER_TLS, SEED, valuesOf } from './changes.js';
+import { CHANGEABLE, drawChange, drawChoices, merged, PEER_TLS, SEED, SELF_SIGNED, valuesOf } from './changes.js';
 import { CHART, helm } from './helm.js';
 
 const [RELEASES, PAIRS] = process.env.KEEL_TEST_ALL === '1' ? [15, 20] : [1, 8];
@@ -165,7 +165,7 @@ describe('changes of the chart on kube-apiserver', {
     const base = { replicaCount: 3, auth: { token: { type: 'simple' } } };
     const change = (values: Values) => upgrade('refused', merged(base, values));
     const auto = { peer: { secureTransport: true, useAutoTLS: true } };
-    await change({ auth: auto });
+    await change({ auth: auto, extraEnvVars: [SELF_SIGNED] });
     await expect(change({ replicaCount: 5, containerPorts: { peer: 7001 } })).rejects.toThrow('Set replicaCount=3');
     await expect(change({ auth: { peer: PEER_TLS } })).rejects.toThrow('replicaCount=0 first');
     await change({ replicaCount: 0, auth: auto });

@@ -16,7 +16,7 @@ import { isAnswered, pemsOf } from '../../support/tls/ends.js';
 import { needsSystem } from '../../support/vitest/systems.js';
 import { needs } from '../../support/vitest/tiers.js';
 import type { Values } from './changes.js';
-import { merged, PEER_TLS, releasedChart } from './changes.js';
+import { CLIENT_TLS, merged, PEER_TLS, releasedChart, SELF_SIGNED } from './changes.js';
 import { CHART, helm, kubectl, objectsIn, temporaryFolder } from './helm.js';
 
 const YEAR_MS = 365.25 * 86_400_000;
@@ -162,9 +162,6 @@ describe('the peer port of the Helm chart', {
     await expect(release.upgrade(OWN)).rejects.toThrow('The Secret keel-tls has no certificate in tls.crt');
     await release.create('Secret', 'keel-tls', { stringData: OWN_FILES });
     await expect(release.upgrade({ ...OWN, replicaCount: 1 })).rejects.toThrow('Set replicaCount=3');
-    await expect(
-      release.upgrade(merged(OWN, { auth: { peer: { enableAuthentication: false, allowedCommonName: '' } } })),
-    ).rejects.toThrow('Set auth.peer.enableAuthentication');
 
     expect(await release.upgrade(OWN)).toContain('run this upgrade again');
     const newPod = await release.pod();
@@ -185,6 +182,55 @@ describe('the peer port of the Helm chart', {
     await release.upgrade(OWN);
     expect(await release.admitted(await release.pod(), callers)).toEqual(['ownMember']);
     await expect(release.upgrade()).rejects.toThrow('Keep the values of auth.peer');
+  });
+
+  test("with the operator's Secret, only a certificate for the members' names gets in, also after an upgrade", async () => {
+    const release = await releaseIn('named');
+    const issue = (name: string, host: string) =>
+      pemsOf(ca.issue(name, { commonName: 'keel-member', hosts: ['127.0.0.1', host] }));
+    const member = issue('named', '*.app-etcd-headless.named.svc.cluster.local');
+    const callers = {
+      member,
+      ofOtherRelease: issue('other', '*.app-etcd-headless.other.svc.cluster.local'),
+      ownClient,
+    };
+    const admitted = async () => release.admitted(await release.pod(), { ...callers, nobody: {} });
+    const files = { 'tls.crt': `${member.cert}`, 'tls.key': `${member.key}` };
+    const values = { auth: { peer: CLIENT_TLS } };
+    await release.create('Secret', 'keel-tls', { stringData: files });
+    await release.upgrade(values, releasedChart());
+    await expect(release.upgrade(values)).rejects.toThrow('The Secret keel-tls has no certificate in ca.crt');
+    await release.run(['delete', 'secret/keel-tls']);
+    await release.create('Secret', 'keel-tls', { stringData: { ...OWN_FILES, ...files } });
+    await release.helm(['upgrade', 'app', CHART, '--reuse-values']);
+    expect(await admitted()).toEqual(['member']);
+
+    // A member does not start with both allowed hosts and allowed common names.
+    await release.create('ConfigMap', 'own', { data: { ETCD_PEER_CERT_ALLOWED_CN: 'keel-member' } });
+    await release.upgrade({ ...values, extraEnvVarsCM: 'own' });
+    expect(JSON.stringify(await release.pod())).not.toContain('ALLOWED_HOSTNAME');
+  });
+
+  test('useAutoTLS gives a generated certificate, and members that run with self-signed ones get it after a stop', async () => {
+    const values = { auth: { peer: { secureTransport: true, useAutoTLS: true } } };
+    const [fresh, running] = [await releaseIn('auto'), await releaseIn('self-signed')];
+    await fresh.upgrade(values);
+    expect(await fresh.admitted(await fresh.pod(), { member: await fresh.certificate(), nobody: {} })).toEqual([
+      'member',
+    ]);
+
+    await running.upgrade(values, releasedChart());
+    expect(await running.upgrade(values)).toContain('upgrade with replicaCount=0');
+    expect((await running.pod()).containers[0].env).toContainEqual({ name: 'ETCD_PEER_AUTO_TLS', value: 'true' });
+    expect(await running.policies()).toEqual(['app-etcd-peer-port']);
+    await running.upgrade({ ...values, replicaCount: 0 });
+    await running.upgrade(values);
+    expect((await running.certificate()).cert).toContain('BEGIN CERTIFICATE');
+
+    const render = (more: Values) =>
+      helm(['template', 'app', CHART], { ...values, networkPolicy: { enabled: true }, ...more });
+    await expect(render({})).rejects.toThrow(/existingSecret.*ETCD_PEER_AUTO_TLS/);
+    expect(await render({ extraEnvVars: [SELF_SIGNED] })).toContain('https://0.0.0.0:2380');
   });
 
   test("the members keep the generated certificate until cert-manager's exists", async () => {
@@ -261,8 +307,8 @@ describe('the peer port of the Helm chart', {
     await release.upgrade(PLAIN);
     const others = ['deny', 'second-etcd-peer-port'];
     await release.create('NetworkPolicy', 'deny', { spec: { podSelector: {} } }, 'networking.k8s.io/v1');
-    for (const peer of [{ secureTransport: false }, { secureTransport: true, useAutoTLS: true }])
-      await expect(release.upgrade({ auth: { peer } })).rejects.toThrow(choice);
+    const selfSigned = { auth: { peer: { secureTransport: true, useAutoTLS: true } }, extraEnvVars: [SELF_SIGNED] };
+    for (const values of [PLAIN, selfSigned]) await expect(release.upgrade(values)).rejects.toThrow(choice);
     await release.upgrade({ ...PLAIN, networkPolicy: { enabled: false } });
     expect(await release.policies()).toEqual(others);
     await release.upgrade({ ...PLAIN, networkPolicy: { enabled: true } });

@@ -229,6 +229,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
   test('names the values without an effect in its notes', async () => {
     const values = {
       image: { tag: '3.5', digest: '' },
+      autoCompactionRetention: 0,
       volumePermissions: { image: { tag: '12' } },
       auth: { rbac: { rootPasword: 'misspelled' } },
       preUpgradeJob: { enabled: false },
@@ -295,13 +296,10 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     ['auth.peer.secureTransport=true', 'Set auth.peer.existingSecret or certManager.enabled'],
     ['auth.client.enableAuthentication=true', 'auth.client.enableAuthentication would protect nothing'],
     [
-      'auth.peer.secureTransport=true,auth.peer.useAutoTLS=true,auth.peer.enableAuthentication=true',
+      'auth.client.secureTransport=true,auth.client.useAutoTLS=true,auth.client.enableAuthentication=true',
       'would protect nothing',
     ],
-    [
-      'auth.peer.secureTransport=true,auth.peer.existingSecret=tls,auth.peer.allowedCommonName=a',
-      'would protect nothing',
-    ],
+    ['auth.peer.existingSecret=tls,auth.peer.allowedCommonName=a', 'would protect nothing'],
     ['certManager.enabled=true', 'certManager.issuerRef.name'],
     ['certManager.enabled=true,certManager.issuerRef.name=ca', 'no port would use its certificate'],
     ['auth.token.type=jwt,auth.token.signMethod=ES256', 'makes only RSA keys'],
@@ -341,7 +339,7 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
     [true, '/readyz?allow=tls-wait'],
     [false, '/readyz'],
   ])('with peer TLS and persistence.enabled=%s, trusts no peer without TLS and probes %s', async (enabled, path) => {
-    const auth = { peer: { secureTransport: true, useAutoTLS: true } };
+    const auth = { peer: { secureTransport: true, existingSecret: 'tls' } };
     const { container, env } = await render({ auth, persistence: { enabled } });
     expect(env.ETCD_ALLOW_PEER_TLS_CHANGE).toBeUndefined();
     expect(container.readinessProbe.httpGet.path).toBe(path);
@@ -350,12 +348,14 @@ describe('the Helm chart', { ...needsSystem('posix'), ...needs('helm') }, () => 
   test('asks cert-manager for every name by which clients and peers call a member', async () => {
     const auth = { client: { secureTransport: true }, peer: { secureTransport: true } };
     const { find, pod, env } = await render({ auth, certManager: { enabled: true, issuerRef: { name: 'ca' } } });
-    const { dnsNames, secretName, commonName } = find('Certificate').spec;
+    const { dnsNames, secretName } = find('Certificate').spec;
     for (const host of ['app-etcd', '*.app-etcd-headless'])
       for (const domain of ['', '.store', '.store.svc', '.store.svc.cluster.local'])
         expect(dnsNames).toContain(host + domain);
     expect(pod.volumes.filter(({ secret }: any) => secret?.secretName === secretName)).toHaveLength(2);
-    expect(env).toMatchObject({ ETCD_PEER_CLIENT_CERT_AUTH: 'true', ETCD_PEER_CERT_ALLOWED_CN: commonName });
+    expect(env.ETCD_PEER_CLIENT_CERT_AUTH).toBe('true');
+    for (const host of env.ETCD_PEER_CERT_ALLOWED_HOSTNAME.split(','))
+      expect(dnsNames).toContain(host.replace('app-etcd-0.', '*.'));
     expect(env.ETCD_TRUSTED_CA_FILE).toBeUndefined();
   });
 

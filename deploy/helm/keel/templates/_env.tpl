@@ -14,12 +14,12 @@ ETCD_ADVERTISE_CLIENT_URLS: {{ $clientUrl }},{{ include "keel.serviceUrl" . }}
 ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "keel.memberUrl" (list . "$(MY_POD_NAME)" "peer") }}
 ETCD_LOG_LEVEL: {{ .Values.logLevel }}
 ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
-{{- if eq (toString .Values.autoCompactionRetention) "adaptive" }}
+{{- if eq (include "keel.retention" .) "adaptive" }}
 {{- /* Any retention but this spelling replaces the adaptive one. */}}
 ETCD_ADAPTIVE_COMPACTION: "true"
 ETCD_AUTO_COMPACTION_RETENTION: 0h60m
 {{- else }}
-ETCD_AUTO_COMPACTION_RETENTION: {{ get .Values "autoCompactionRetention" | include "keel.text" | quote }}
+ETCD_AUTO_COMPACTION_RETENTION: {{ include "keel.retention" . | quote }}
 {{- end }}
 ETCD_AUTO_DEFRAG: {{ .Values.defrag.enabled }}
 
@@ -41,6 +41,7 @@ ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/{{ .key }},sign-method={{ $.Values.a
 {{- if eq $port "peer" }}
 ETCD_PEER_CLIENT_CERT_AUTH: {{ .mutual | default false }}
 ETCD_PEER_CERT_ALLOWED_CN: {{ include "keel.literal" .commonName }}
+ETCD_PEER_CERT_ALLOWED_HOSTNAME: {{ include "keel.literal" .hosts }}
 {{- /* The chart's CA signs only the members' certificate. Checking a caller's address too would need reverse DNS, and fail behind a proxy. */}}
 ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION: {{ eq (toString .stage) "generated" }}
 {{- else if .mutual }}
@@ -86,7 +87,7 @@ ETCD_INITIAL_CLUSTER_TOKEN: etcd-cluster-k8s
 ETCD_LOG_LEVEL: info
 ETCD_AUTO_COMPACTION_MODE: periodic
 ETCD_ADAPTIVE_COMPACTION: "true"
-ETCD_AUTO_COMPACTION_RETENTION: 0h60m
+ETCD_AUTO_COMPACTION_RETENTION: {{ include "keel.inheritsHistory" . | empty | ternary "0h60m" "0" | quote }}
 ETCD_BACKUP_RETENTION: 7d
 {{- if not (or .Values.auth.token.type .Values.auth.token.privateKey.existingSecret) }}
 ETCD_AUTH_TOKEN: jwt,priv-key=/etc/keel/jwt/jwt-token.pem,sign-method=RS256,ttl=10m
@@ -146,6 +147,19 @@ ETCDCTL_KEY: {{ .key | quote }}
 
 {{- define "keel.extraEnv" -}}
 {{- include "keel.render" (list . (.Values.extraEnvVars | default list)) -}}
+{{- end -}}
+
+{{/* Returns the names of the user's variables, one on each line. Without lookups, it finds only those of extraEnvVars. */}}
+{{- define "keel.userVariables" -}}
+{{- $names := list -}}
+{{- range include "keel.extraEnv" . | fromYamlArray }}{{ $names = append $names .name }}{{ end -}}
+{{- range $kind, $source := dict "ConfigMap" .Values.extraEnvVarsCM "Secret" .Values.extraEnvVarsSecret -}}
+  {{- if $source -}}
+    {{- $object := lookup "v1" $kind (include "keel.namespace" $) (include "keel.render" (list $ $source)) -}}
+    {{- $names = concat $names (dig "data" dict $object | keys) -}}
+  {{- end -}}
+{{- end -}}
+{{- $names | uniq | sortAlpha | join "\n" -}}
 {{- end -}}
 
 {{/* Returns the port at which the kubelet finds the probes. That is containerPorts.metrics, unless a variable in extraEnvVars moves them. */}}

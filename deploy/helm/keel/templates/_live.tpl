@@ -43,6 +43,13 @@ The result is cached in the context, because the labels of every object depend o
 {{- end -}}
 {{- end -}}
 
+{{/* Returns a text if a member's claim exists. */}}
+{{- define "keel.hasVolumes" -}}
+{{- range until (max 1 .Values.replicaCount | int) -}}
+  {{- if lookup "v1" "PersistentVolumeClaim" (include "keel.namespace" $) (printf "data-%s-%d" (include "keel.fullname" $) .) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Returns a map of the Service's immutable fields that differ from the values, with their present contents. */}}
 {{- define "keel.serviceConflicts" -}}
 {{- $wanted := .Values.service -}}

@@ -5,7 +5,8 @@
 
 {{/*
 Describes the TLS of a port as YAML, or returns nothing if it has none. Takes the context, and "client" or "peer".
-"ca" is the file that verifies the members' certificate. With "mutual", callers need a certificate from that CA too.
+"ca" is the file that verifies the members' certificate. With "mutual", callers need a certificate from that CA too. That of a peer must
+also have the "commonName", or cover one of the "hosts".
 The result is cached in the context, because it needs lookups and every member's URL depends on it.
 */}}
 {{- define "keel.tls" -}}
@@ -14,7 +15,11 @@ The result is cached in the context, because it needs lookups and every member's
 {{- $key := print "keelTls-" $port -}}
 {{- if not (hasKey $ $key) -}}
   {{- $tls := eq $port "peer" | ternary (include "keel.peerTls" $) (include "keel.givenTls" .) -}}
-  {{- if and (get $.Values.auth $port).secureTransport (not $tls) -}}
+  {{- $values := get $.Values.auth $port -}}
+  {{- if or $tls (not $values.secureTransport) -}}
+  {{- else if $values.useAutoTLS -}}
+    {{- fail "auth.peer.useAutoTLS needs a generated certificate, which the chart cannot keep without looking into the cluster. Replace it with auth.peer.existingSecret or certManager.enabled, through replicaCount=0 if the members run. Or keep self-signed certificates, which authenticate nobody, with ETCD_PEER_AUTO_TLS=true in extraEnvVars." -}}
+  {{- else -}}
     {{- fail (printf "auth.%s.secureTransport needs a certificate. Set auth.%s.existingSecret or certManager.enabled." $port $port) -}}
   {{- end -}}
   {{- $_ := set $ $key $tls -}}
@@ -28,10 +33,10 @@ The result is cached in the context, because it needs lookups and every member's
 {{- $port := last . -}}
 {{- $values := get $.Values.auth $port -}}
 {{- $dir := printf "/etc/keel/%s-tls/" $port -}}
-{{- $mutual := or $values.enableAuthentication (not (empty $values.caFilename)) -}}
+{{- $mutual := or (eq $port "peer") $values.enableAuthentication (not (empty $values.caFilename)) -}}
 {{- if not $values.secureTransport -}}
 {{- else if $values.useAutoTLS -}}
-auto: true
+{{- if or (eq $port "client") (include "keel.keepsSelfSigned" $) }}auto: true{{ end -}}
 {{- else if $values.existingSecret -}}
 secret: {{ include "keel.render" (list $ $values.existingSecret) | quote }}
 cert: {{ print $dir $values.certFilename | quote }}
@@ -39,15 +44,41 @@ key: {{ print $dir $values.certKeyFilename | quote }}
 {{- /* A Secret need not have the CA unless callers are checked, so etcdctl then trusts the certificate itself. */}}
 ca: {{ print $dir ($mutual | ternary ($values.caFilename | default "ca.crt") $values.certFilename) | quote }}
 mutual: {{ $mutual }}
-commonName: {{ $values.allowedCommonName | quote }}
+{{ include "keel.peerNames" $ }}
 {{- else if $.Values.certManager.enabled -}}
 issued: true
 secret: {{ include "keel.fullname" $ }}-tls
 cert: {{ $dir }}tls.crt
 key: {{ $dir }}tls.key
 ca: {{ $dir }}ca.crt
-mutual: {{ or $mutual (eq $port "peer") }}
-commonName: {{ $.Values.auth.peer.allowedCommonName | default "keel-member" | quote }}
+mutual: {{ $mutual }}
+{{ include "keel.peerNames" $ }}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Returns a text if auth.peer.useAutoTLS means what it does in etcd, and not a generated certificate. Running members with self-signed
+certificates could not work with new pods that check them.
+*/}}
+{{- define "keel.keepsSelfSigned" -}}
+{{- $isAsked := include "keel.userVariables" . | regexMatch "_PEER_(AUTO_TLS|CERT_FILE)" -}}
+{{- if or $isAsked (include "keel.livePeerStages" . | fromJsonArray | has "auto") }}true{{ end -}}
+{{- end -}}
+
+{{/*
+Says what tells a member's certificate from the others of its CA, such as a client's. The members share one certificate, so it covers the
+name of the first pod. The user's variables may give each pod a file of its own, or another list of allowed names, and a member takes only one.
+*/}}
+{{- define "keel.peerNames" -}}
+{{- $peer := .Values.auth.peer -}}
+{{- $variables := include "keel.userVariables" . -}}
+{{- $hasOwnFiles := and $peer.existingSecret (regexMatch "_PEER_(CLIENT_)?CERT_FILE" $variables) -}}
+{{- $host := printf "%s-0.%s" (include "keel.fullname" .) (include "keel.membersDomain" .) -}}
+{{- if $peer.allowedCommonName -}}
+commonName: {{ quote $peer.allowedCommonName }}
+{{- else if not (or $hasOwnFiles (contains "_PEER_CERT_ALLOWED_" $variables)) -}}
+{{- /* The short name stays valid while clusterDomain changes. */ -}}
+hosts: {{ trimSuffix (print "." .Values.clusterDomain) $host }},{{ $host }}
 {{- end -}}
 {{- end -}}
 
@@ -93,11 +124,7 @@ keel-generated-member
 {{- else if include "keel.liveProgram" . -}}
   {{- $generates = get (include "keel.liveEnv" . | fromJson) "ETCD_INITIAL_ADVERTISE_PEER_URLS" | hasPrefix "https:" -}}
 {{- else -}}
-  {{- $hasVolumes := false -}}
-  {{- range until (max 1 .Values.replicaCount | int) -}}
-    {{- if lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" (include "keel.fullname" $) .) }}{{ $hasVolumes = true }}{{ end -}}
-  {{- end -}}
-  {{- $generates = or (not $hasVolumes) (lookup "v1" "Secret" $namespace (include "keel.generatedSecret" .)) -}}
+  {{- $generates = or (not (include "keel.hasVolumes" .)) (lookup "v1" "Secret" $namespace (include "keel.generatedSecret" .)) -}}
   {{- range include "keel.extraEnv" . | fromYamlArray -}}
     {{- if and (hasSuffix "_LISTEN_PEER_URLS" .name) (toString .value | hasPrefix "https:" | not) }}{{ $generates = false }}{{ end -}}
   {{- end -}}
@@ -106,8 +133,8 @@ keel-generated-member
 {{- end -}}
 
 {{/*
-Lists the stages of the present pods that the new pods have to work with, as JSON. A pod that has only a given certificate is "given".
-The pods count beside their template, because an earlier update may not have finished.
+Lists the stages of the present pods that the new pods have to work with, as JSON. A pod that has only a given certificate is "given",
+and one with a self-signed certificate is "auto". The pods count beside their template, because an earlier update may not have finished.
 */}}
 {{- define "keel.livePeerStages" -}}
 {{- $namespace := include "keel.namespace" . -}}
@@ -123,7 +150,8 @@ The pods count beside their template, because an earlier update may not have fin
 {{- range $pods -}}
   {{- $containers := dig "spec" "containers" list . | toJson -}}
   {{- $stage := regexFind `/etc/keel/peer-trust/\w+` $containers | trimPrefix "/etc/keel/peer-trust/" -}}
-  {{- $stages = $stage | default (contains "_PEER_CERT_FILE" $containers | ternary "given" "") | append $stages -}}
+  {{- $stage = $stage | default (contains "_PEER_CERT_FILE" $containers | ternary "given" "") -}}
+  {{- $stages = $stage | default (contains "_PEER_AUTO_TLS" $containers | ternary "auto" "") | append $stages -}}
 {{- end -}}
 {{- compact $stages | toJson -}}
 {{- end -}}

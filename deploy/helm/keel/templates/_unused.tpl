@@ -63,15 +63,7 @@ externalIPs sessionAffinity sessionAffinityConfig
 {{/* Writes a line for each variable of the user's that has no effect. */}}
 {{- define "keel.unusedVariables" -}}
 {{- $settings := (include "keel.variables" . | fromJson).settings -}}
-{{- $names := list -}}
-{{- range include "keel.extraEnv" . | fromYamlArray }}{{ $names = append $names .name }}{{ end -}}
-{{- range $kind, $source := dict "ConfigMap" .Values.extraEnvVarsCM "Secret" .Values.extraEnvVarsSecret -}}
-  {{- if $source -}}
-    {{- $object := lookup "v1" $kind (include "keel.namespace" $) (include "keel.render" (list $ $source)) -}}
-    {{- $names = concat $names (dig "data" dict $object | keys) -}}
-  {{- end -}}
-{{- end -}}
-{{- range $names | uniq | sortAlpha -}}
+{{- range include "keel.userVariables" . | splitList "\n" -}}
   {{- if get $settings . }}
   {{ . }}: the chart sets it from its values.
   {{- else if eq . "ETCD_ROOT_PASSWORD" }}

@@ -15,7 +15,7 @@ kind: Certificate
 spec:
   secretName: {{ $tls.secret }}
   issuerRef: {{ toJson .Values.certManager.issuerRef }}
-  commonName: {{ quote $tls.commonName }}
+  commonName: {{ .Values.auth.peer.allowedCommonName | default "keel-member" | quote }}
   usages: [digital signature, key encipherment, server auth, client auth]
   ipAddresses: [127.0.0.1]
   dnsNames:

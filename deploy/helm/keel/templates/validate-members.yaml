@@ -24,7 +24,7 @@
   {{- $keepsTls := and (eq (first $oldUrl) "https") (eq (first $newUrl) "https") -}}
   {{- $hasOwnFiles := contains "_PEER_CERT_FILE" (include "keel.extraEnv" .) -}}
   {{- if and $keepsTls (not $hasOwnFiles) (eq $wasAuto (not $tls.auto)) -}}
-    {{- fail (printf "auth.peer.useAutoTLS cannot change while the members run, since old and new pods would refuse each other's certificates. Upgrade with replicaCount=0 first, and then with %d." $before) -}}
+    {{- fail (printf "Running members cannot move to or from the self-signed certificates of auth.peer.useAutoTLS, since old and new pods would refuse each other. Upgrade with replicaCount=0 first, and then with %d." $before) -}}
   {{- end -}}
 {{- end -}}
 
@@ -32,9 +32,6 @@
 {{- $stage := toString $tls.stage -}}
 {{- if and (eq $stage "generated") (has "given" $stages) -}}
   {{- fail "The running members would refuse a generated peer certificate. Keep the values of auth.peer, or turn their TLS off with auth.peer.secureTransport=false. To change to a generated certificate, upgrade with replicaCount=0 first, and wait until the pods are gone." -}}
-{{- end -}}
-{{- if and $tls.secret (not $tls.mutual) (has "generated" $stages) -}}
-  {{- fail "The running members check each other's certificates, and would refuse those of auth.peer.existingSecret. Set auth.peer.enableAuthentication, and put the CA into that Secret." -}}
 {{- end -}}
 {{- /* A deleted pod gets no new files, so it would never trust the members that stay. */ -}}
 {{- if and (eq $stage "moving") (lt $after $before) -}}

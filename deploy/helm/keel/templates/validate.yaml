@@ -48,7 +48,12 @@
   {{- end -}}
 {{- end -}}
 
-{{- $retention := include "keel.text" ($values.autoCompactionRetention | default 0) -}}
+{{- if and (eq (toString $values.autoCompactionRetention) "auto") $values.image (not (include "keel.canLookUp" .)) -}}
+  {{- if not (include "keel.userVariables" . | contains "_AUTO_COMPACTION_RETENTION") -}}
+    {{- fail "The value image is one of Bitnami's chart, which keeps all history, and this chart cannot look up whether it replaces that one. Set autoCompactionRetention: 0 keeps all history, and adaptive keeps an hour." -}}
+  {{- end -}}
+{{- end -}}
+{{- $retention := include "keel.retention" . | default "0" -}}
 {{- if and (eq (toString $values.autoCompactionMode) "revision") (not (regexMatch "^[0-9]+$" $retention)) -}}
   {{- fail (printf "autoCompactionRetention is %s, but autoCompactionMode revision needs a number of revisions." $retention) -}}
 {{- end -}}
@@ -74,6 +79,14 @@
     {{- if and (get (get $values.auth $port) .) (not (include "keel.tls" (list $ $port) | fromYaml).mutual) -}}
       {{- fail (printf "auth.%[1]s.%[2]s would protect nothing, because the %[1]s port checks no certificates. Remove it, or set both auth.%[1]s.secureTransport and auth.%[1]s.enableAuthentication, with a certificate from a CA." $port .) -}}
     {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- /* Without the CA's file, a new pod would not start. A Secret that does not exist yet may still get it. */ -}}
+{{- $peerTls := include "keel.givenTls" (list . "peer") | fromYaml -}}
+{{- if and $peerTls.secret (not $peerTls.issued) (not (include "keel.extraEnv" . | contains "_PEER_TRUSTED_CA_FILE")) -}}
+  {{- $files := lookup "v1" "Secret" (include "keel.namespace" .) $peerTls.secret | dig "data" dict -}}
+  {{- if and $files (not (get $files (base $peerTls.ca))) -}}
+    {{- fail (printf "The Secret %s has no certificate in %s, with which the members check each other. Add their CA to it, or name its file in auth.peer.caFilename." $peerTls.secret (base $peerTls.ca)) -}}
   {{- end -}}
 {{- end -}}
 
