@@ -34,6 +34,11 @@ const DIFFERENCES: readonly Difference[] = [
     explains: (keel, etcd) => OK.test(keel) && REFUSED.test(etcd),
   },
   {
+    why: 'an empty password never logs in',
+    line: /^login empty$/,
+    explains: (keel, etcd) => keel.includes('authentication failed') && OK.test(etcd),
+  },
+  {
     why: 'the one grant that takes access away is a revoke and a grant, so the auth revision is one ahead',
     line: /AuthStatus/,
     explains: (keel, etcd) => keel === etcd.replace(/(?<=authRevision\W+)\d+/, (revision) => `${Number(revision) + 1}`),

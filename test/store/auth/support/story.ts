@@ -181,6 +181,7 @@ export async function runRuleCalls(
   await s.login('nobody', 'x');
   await s.login('root', 'wrong');
   await s.login('cert', 'x');
+  await s.login('empty', '');
   await s.login('root', 'r');
   await s.login('alice', 'a');
   await s.login('bob', 'b');
