@@ -1,16 +1,13 @@
 /** Sends responses that are one document. */
-import { stringify } from 'yaml';
 import { ApiError, internalError } from '../../api/api-error.js';
 import { encodeProtobuf } from '../../api/encoding/protobuf-writer.js';
 import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
+import { printYaml } from '../../api/encoding/yaml-print.js';
 import type { JsonObject } from '../../api/object.js';
 import type { Exchange } from './exchange.js';
 import type { Negotiated } from './negotiation.js';
 import { negotiateEncoding, PLAIN_JSON } from './negotiation.js';
 import { INLINE_YAML_MAX, print } from './yaml-thread.js';
-
-/** Style of kubectl. Clients may read YAML 1.1, in which a bare `no` or time is not a string. */
-const YAML_STYLE = { version: '1.1', sortMapEntries: true, indentSeq: false, aliasDuplicateObjects: false } as const;
 
 /** Longer lists are indented in the thread that prints YAML. */
 const INLINE_JSON_MAX = 256 * 1024;
@@ -34,8 +31,8 @@ export function respond(
     return;
   }
   const json = jsonText(document);
-  if (json.length <= INLINE_YAML_MAX) send(stringify(document, YAML_STYLE));
-  else print(json, YAML_STYLE).then(send, (err) => respondError(exchange, err));
+  if (json.length <= INLINE_YAML_MAX) send(printYaml(parseWhole(json)));
+  else print(json, 'yaml').then(send, (err) => respondError(exchange, err));
 }
 
 /** Sends a list for people, as YAML or indented. @param json the list; a long one is parsed and printed in a thread */
@@ -43,7 +40,7 @@ export function respondPrinted(exchange: Exchange, json: string, form: Negotiate
   const isYaml = form.encoding === 'yaml';
   if (json.length <= (isYaml ? INLINE_YAML_MAX : INLINE_JSON_MAX))
     return respond(exchange, 200, parseWhole(json), form);
-  print(json, isYaml ? YAML_STYLE : 'json').then(
+  print(json, isYaml ? 'yaml' : 'json').then(
     (text) => respondText(exchange, 200, text, { 'Content-Type': form.contentType }),
     (err) => respondError(exchange, err),
   );

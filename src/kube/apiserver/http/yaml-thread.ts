@@ -1,5 +1,4 @@
 import type { Worker } from 'node:worker_threads';
-import type { ToStringOptions } from 'yaml';
 import { packageThreadOptions, startThread } from '../../../base/util/runtime/thread-options.js';
 import { ApiError, badRequest } from '../../api/api-error.js';
 import type { DecodedBody } from '../../api/encoding/accept.js';
@@ -9,8 +8,8 @@ import { parseWhole } from '../../api/encoding/whole-json.js';
 /** Longer YAML is parsed and printed in the thread: 64 KiB take about 0.1 s. */
 export const INLINE_YAML_MAX = 16 * 1024;
 
-/** Style of YAML, or indented JSON. */
-export type PrintStyle = ToStringOptions | 'json';
+/** YAML, or indented JSON. */
+export type PrintStyle = 'yaml' | 'json';
 
 export interface YamlJob {
   readonly id: number;

@@ -2,7 +2,7 @@
  * ConfigMaps and roles that `kubeadm join` needs, under kubeadm's names. They are written when a bootstrap token appears,
  * so a cluster without real nodes has none of them.
  */
-import { stringify } from 'yaml';
+import { printYaml } from '../../api/encoding/yaml-print.js';
 import type { JsonObject } from '../../api/object.js';
 import { KUBERNETES_VERSION } from '../../api/types/version.js';
 import { BOOTSTRAP_TOKEN_TYPE, bootstrapTokenOf, JOINING_GROUP } from '../../apiserver/authn/bootstrap-tokens.js';
@@ -115,7 +115,7 @@ function kubeletConfig({ dnsIp, requestsServing }: JoinSettings): JsonObject {
 }
 
 function configMap(namespace: string, name: string, key: string, content: JsonObject): Wanted {
-  return { kind: 'ConfigMap', namespace, name, data: { [key]: stringify(content, { lineWidth: 0 }) } };
+  return { kind: 'ConfigMap', namespace, name, data: { [key]: printYaml(content) } };
 }
 
 function configMapRule(name: string): JsonObject {
