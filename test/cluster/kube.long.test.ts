@@ -26,7 +26,7 @@ describe('keel cluster up --kube', skipFor(reason), () => {
     return { child, said };
   }
 
-  test('starts three members and an API on them, stops all at Ctrl-C or after an unknown flag, and leaves no file after reset', async () => {
+  test('starts three members and an API on them, stops all at Ctrl-C or after an unknown flag, and leaves only the key of its backups after reset', async () => {
     const ports = await freePorts(6);
     const members = ['n1', 'n2', 'n3'].map((name, i) => ({
       name,
@@ -48,6 +48,10 @@ describe('keel cluster up --kube', skipFor(reason), () => {
     expect(wrong.said.text).toContain('Error: unknown flag: --kube-nope');
 
     execFileSync(process.execPath, [KEEL_PROGRAM, 'cluster', 'reset', '--yes'], { cwd: dir });
-    expect(readdirSync(join(dir, 'data'), { recursive: true })).toEqual([]);
+    expect(readdirSync(join(dir, 'data'), { recursive: true })).toEqual([
+      'kube',
+      'kube/pki',
+      'kube/pki/encryption.yaml',
+    ]);
   }, 180_000);
 });

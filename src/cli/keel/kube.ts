@@ -20,6 +20,7 @@ import { acceptedKubeFlags, BACKUP_FLAGS, kubeUsage } from './kube/kube-flags.js
 import { printJoinCommand } from './kube/kube-join.js';
 import type { EmbeddedStore } from './kube/kube-store.js';
 import { startEmbeddedStore } from './kube/kube-store.js';
+import { ensureStoreKey, storeKeyIn } from './kube/store-key.js';
 
 /** Random factor by which attempts to lead are spread, as in Kubernetes leader election. */
 const JITTER = 1.2;
@@ -295,6 +296,11 @@ function portList(flag: string, ports: readonly string[]): number[] {
   return ports.map(Number);
 }
 
+/** Adds the key that `keel cluster up --kube` has left in the data directory. --encryption-provider-config takes its place. */
+function withStoreKey(options: Settings['options']): Settings['options'] {
+  return { ...given('encryptionConfig', storeKeyIn(options.dataDir)), ...options };
+}
+
 const ELSEWHERE = 'Is --etcd-servers right? Without it, state is kept in a store of its own below --data-dir.\n';
 
 async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Settings): Promise<void> {
@@ -318,7 +324,7 @@ async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Se
   try {
     if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, backup, log);
     kube = await startKube({
-      ...options,
+      ...(store === null ? withStoreKey(options) : options),
       ...(store === null ? { endpoints } : { endpoints: ['embedded'], storeDialer: store.member.dialer }),
       isStoreLost: () => store?.member.member.hasLostPath === true,
       log,
@@ -386,7 +392,10 @@ export async function localKube(
       parseLine(acceptedKubeFlags, [`--data-dir=${join(dataDir, 'kube')}`, ...flags]),
     );
     const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
-    const kube = await startKube({ ...options, endpoints, log, controllerProgram });
+    if (options.storeTls === undefined && options.encryptionConfig === undefined) {
+      await ensureStoreKey({ ...options, endpoints });
+    }
+    const kube = await startKube({ ...withStoreKey(options), endpoints, log, controllerProgram });
     process.stdout.write(fitTo(process.stdout, addresses(kube, options, startedAt, endpoints.join(','))));
     return kube;
   } catch (err) {

@@ -22,6 +22,7 @@ import type { CommandLine } from './command-line.js';
 import { loadConfig } from './up.js';
 
 const STORE_KEYS = ['ca', 'server', 'client'];
+/** pki/encryption.yaml stays, because the backups and snapshots that stay cannot be read without it. */
 const KUBE_KEYS = [
   'ca',
   'sa',

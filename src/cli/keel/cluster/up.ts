@@ -126,11 +126,6 @@ async function supervise(plain: ClusterConfig, { hasTls, kube, isDetached }: UpO
   if (page !== null) write(`keel: to look at it, open ${page}`);
   if (log !== undefined) write(`keel: the members' full log is in ${relative(shellDirectory(), logFilePath(dataDir))}`);
   if (note !== undefined) write(`keel: ${note}`);
-  else if (kube !== null) {
-    write(
-      'keel: the members accept clients without a certificate: every user of this machine can read all Secrets; use --tls',
-    );
-  }
 
   /** The members go on if the API fails: their clients may not need it. @returns whether all that was asked for runs */
   const startKube = async (): Promise<boolean> => {
