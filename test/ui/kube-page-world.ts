@@ -10,6 +10,11 @@ export const WAIT = { timeout: PATIENCE_MS };
 export const DEPLOYMENTS = '/apis/apps/v1/namespaces/default/deployments';
 const TOKEN = 'a-token/of+ann?';
 
+export async function logIn(page: Page, token = TOKEN): Promise<void> {
+  await page.getByLabel('Token').fill(token, WAIT);
+  await page.getByRole('button', { name: 'Log in' }).click();
+}
+
 /** A control plane, and a browser that looks at it. */
 export class KubePageWorld {
   readonly plane: Plane;
@@ -30,11 +35,15 @@ export class KubePageWorld {
   }
 
   /** Opens the page and logs in. @param place as in the address: `#/pods/default/web` */
-  async open(place = ''): Promise<Page> {
-    const page = await this.browser.open(`${this.plane.kube.url}/ui/${place}`);
-    await page.getByLabel('Token').fill(TOKEN, WAIT);
-    await page.getByRole('button', { name: 'Log in' }).click();
+  async open(place = '', token = TOKEN): Promise<Page> {
+    const page = await this.visit(place);
+    await logIn(page, token);
     return page;
+  }
+
+  /** Opens the page without logging in. */
+  visit(place = ''): Promise<Page> {
+    return this.browser.open(`${this.plane.kube.url}/ui/${place}`);
   }
 
   async create(path: string, body: object): Promise<void> {

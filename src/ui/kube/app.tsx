@@ -1,81 +1,79 @@
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { unsaved } from '../state/unsaved.js';
-import { needsToken, useToken } from './call.js';
+import { useUnsaved } from '../state/unsaved.js';
+import { edit, isEdited } from './edit.js';
 import { KindList } from './kind-list.js';
 import { kinds, loadKinds } from './kinds.js';
+import { logOut } from './log-in.js';
+import { ANONYMOUS, login } from './login.js';
+import { LoginForm } from './login-form.js';
 import { ObjectList } from './object-list.js';
 import { ObjectPanel } from './object-panel.js';
-import { chosen, closeObject, isKnown, kind, podTable } from './place.js';
+import { chosen, closeObject, idOf, isKnown, kind, namespace, podTable } from './place.js';
 import { isInTrouble } from './pod-state.js';
-import { isStoreAway } from './store-state.js';
+import { recoveries, serverTrouble } from './server-state.js';
 
 /** Custom resources may be added at any time. */
 const KINDS_MS = 30_000;
 
 export function App(): JSX.Element {
-  useEffect(() => {
-    addEventListener('keydown', onKey);
-    return () => removeEventListener('keydown', onKey);
-  }, []);
-  const asks = needsToken.value;
-  useEffect(() => {
-    if (asks) return;
-    // Without the list of kinds there are still pods.
-    // A kind that is missing from the new list would take an open edit with it.
-    const load = (): void => void (unsaved.peek() === 0 && loadKinds().catch(() => {}));
-    load();
-    const timer = setInterval(load, KINDS_MS);
-    return () => clearInterval(timer);
-  }, [asks]);
-  const place = chosen.value;
-  const hasKinds = kinds.value.length > 1;
+  useUnsaved(isEdited.value);
+  const now = login.value;
+  const isAnonymous = now?.user?.username === ANONYMOUS;
   return (
     <>
       <header>
         <Headline />
+        {now !== null && (
+          <nav aria-label="Login">
+            <span class="faint">{now.user?.username}</span>
+            {(now.token !== '' || isAnonymous) && (
+              <button type="button" onClick={logOut}>
+                {isAnonymous ? 'Log in' : 'Log out'}
+              </button>
+            )}
+          </nav>
+        )}
       </header>
-      {asks && <TokenForm />}
-      {/* An edit waits, hidden, for the next token. */}
-      {(!asks || unsaved.value > 0) && (
-        <main class={place === null ? 'kube' : 'kube has-object'}>
-          <KindList />
-          {!isKnown.value ? (
-            <p class="empty">{hasKinds ? 'The server has no such kind.' : 'Loading'}</p>
-          ) : place === null ? (
-            <ObjectList />
-          ) : (
-            <ObjectPanel
-              key={`${kind.value.plural} ${place.namespace}/${place.name}`}
-              kind={kind.value}
-              place={place}
-            />
-          )}
-        </main>
-      )}
+      {/* The state of all views ends with the login, and so do their logs and shells. */}
+      {now === null ? <LoginForm /> : <Cluster />}
     </>
   );
 }
 
-/** Whether all pods run, in a sentence. */
+function Cluster(): JSX.Element {
+  useEffect(() => {
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  }, []);
+  useEffect(() => {
+    const load = (): void => {
+      // A kind that is missing from the new list would hide an open edit.
+      if (edit.peek() !== null && kinds.peek().length > 1) return;
+      // Without the list of kinds there are still pods.
+      loadKinds().catch(() => {});
+    };
+    load();
+    const timer = setInterval(load, KINDS_MS);
+    return () => clearInterval(timer);
+  }, [recoveries.value]);
+  const place = chosen.value;
+  return (
+    <main class={place === null ? 'kube' : 'kube has-object'}>
+      <KindList />
+      {!isKnown.value ? (
+        <p class="empty">{kinds.value.length > 1 ? 'The server has no such kind.' : 'Loading'}</p>
+      ) : place === null ? (
+        <ObjectList />
+      ) : (
+        <ObjectPanel key={`${idOf(kind.value)} ${place.namespace}/${place.name}`} kind={kind.value} place={place} />
+      )}
+    </main>
+  );
+}
+
 function Headline(): JSX.Element {
-  const { rows, columns, error, isWhole } = podTable.value;
-  const all = isWhole.value ? rows.value : null;
-  const bad = all?.filter((row) => isInTrouble(row, columns.value)).length ?? 0;
-  const trouble = isStoreAway.value
-    ? 'The store has no quorum or does not respond: this is the last known state'
-    : error.value;
-  const [tone, text] = needsToken.value
-    ? ['none', 'Not logged in']
-    : trouble !== ''
-      ? ['bad', trouble]
-      : all === null
-        ? ['none', 'Connecting']
-        : all.length === 0
-          ? ['none', 'No pods yet']
-          : bad === 0
-            ? ['good', all.length === 1 ? 'The pod is well' : `All ${all.length} pods are well`]
-            : ['warn', `${bad} of ${all.length} pods ${bad === 1 ? 'does' : 'do'} not run`];
+  const [tone, text] = judge();
   return (
     <h1 class="health">
       <span class={`dot ${tone}`} aria-hidden="true" />
@@ -84,30 +82,19 @@ function Headline(): JSX.Element {
   );
 }
 
-function TokenForm(): JSX.Element {
-  return (
-    <main class="login">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          useToken(String(new FormData(event.currentTarget).get('token')));
-        }}
-      >
-        <p>
-          The server wants to know who you are. Either run <code>kubectl proxy</code> and open this page at its address,
-          or paste a token, as <code>kubectl create token NAME</code> makes them. Its account needs the role{' '}
-          <code>view</code> to look, or <code>edit</code> to make changes.
-        </p>
-        <label>
-          Token
-          <input name="token" type="password" autocomplete="off" required autofocus />
-        </label>
-        <button type="submit" class="main">
-          Log in
-        </button>
-      </form>
-    </main>
-  );
+/** Says in a sentence whether all pods run. */
+function judge(): [tone: string, text: string] {
+  if (login.value === null) return ['none', 'Not logged in'];
+  const { rows, columns, error, isLive } = podTable.value;
+  const trouble = serverTrouble.value || error.value;
+  if (trouble !== '') return ['bad', trouble];
+  const all = rows.value;
+  if (all === null || !isLive.value) return ['none', 'Connecting'];
+  const where = namespace.value === '' ? '' : ` in ${namespace.value}`;
+  if (all.length === 0) return ['none', `No pods yet${where}`];
+  const bad = all.filter((row) => isInTrouble(row, columns.value)).length;
+  if (bad > 0) return ['warn', `${bad} of ${all.length} pods ${bad === 1 ? 'does' : 'do'} not run${where}`];
+  return ['good', `${all.length === 1 ? 'The pod is' : `All ${all.length} pods are`} well${where}`];
 }
 
 function onKey(event: KeyboardEvent): void {

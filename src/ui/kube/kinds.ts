@@ -1,5 +1,5 @@
-import { signal } from '@preact/signals';
 import { getJson } from './call.js';
+import { loginSignal } from './login.js';
 
 /** Kind of objects that the server can list. */
 export interface Kind {
@@ -39,7 +39,7 @@ export const PODS: Kind = {
   canScale: false,
 };
 
-export const kinds = signal<readonly Kind[]>([PODS]);
+export const kinds = loginSignal<readonly Kind[]>([PODS]);
 
 const DISCOVERY = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { call, KubeError } from './call.js';
+import { call, KubeError, NO_RESPONSE } from './call.js';
 
 export interface Column {
   readonly name: string;
@@ -49,6 +49,8 @@ export class LiveTable {
   readonly rows = signal<readonly Row[] | null>(null);
   /** False while only the first page of a long list is here. */
   readonly isWhole = signal(false);
+  /** Whether a watch is open that keeps the rows current. */
+  readonly isLive = signal(false);
   readonly error = signal('');
   readonly #path: string;
   readonly #query: string;
@@ -65,18 +67,32 @@ export class LiveTable {
 
   /** Runs until `end`, and may be run again then. */
   async run(end: AbortSignal): Promise<void> {
+    end.addEventListener('abort', () => {
+      this.isLive.value = false;
+    });
     while (!end.aborted) {
       try {
         if (this.#version === '') await this.#list(end);
         await this.#watch(end);
       } catch (err) {
         if (end.aborted) return;
-        // A version that was compacted is of no use.
-        if (err instanceof KubeError && err.status !== 0) this.#version = '';
-        this.error.value = (err as Error).message;
+        this.#fail(err instanceof KubeError ? err : new KubeError(0, NO_RESPONSE));
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
     }
+  }
+
+  #fail({ status, message }: KubeError): void {
+    // A version that was compacted is of no use.
+    if (status !== 0) this.#version = '';
+    this.isLive.value = false;
+    this.error.value = message;
+    if (status !== 403) return;
+    // The user has lost the right to see these rows.
+    clearTimeout(this.#timer);
+    this.#timer = 0;
+    this.rows.value = null;
+    this.isWhole.value = false;
   }
 
   async #list(end: AbortSignal): Promise<void> {
@@ -96,7 +112,6 @@ export class LiveTable {
     this.#known.clear();
     for (const [uid, row] of found) this.#known.set(uid, row);
     this.#version = version;
-    this.error.value = '';
     this.isWhole.value = true;
     this.#publish();
   }
@@ -105,6 +120,7 @@ export class LiveTable {
     const query = `watch=1&allowWatchBookmarks=true&resourceVersion=${this.#version}&${this.#query}`;
     const response = await call(`${this.#path}?${query}`, { accept: AS_TABLE, signal: end });
     this.error.value = '';
+    this.isLive.value = true;
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
     for (;;) {

@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { call } from './call.js';
+import { call, KubeError } from './call.js';
 import { ContainerChoice } from './container-choice.js';
 import type { Pod } from './pod-state.js';
+import { recoveries } from './server-state.js';
 
 const LINES_MAX = 2000;
 const TAIL = 200;
@@ -15,18 +16,22 @@ export function Logs({ path, pod }: { readonly path: string; readonly pod: Pod }
   const [lines, setLines] = useState<readonly string[]>([]);
   const [note, setNote] = useState('');
   const box = useRef<HTMLPreElement>(null);
-  const started = pod.status?.containerStatuses?.find(({ name }) => name === container)?.state?.waiting === undefined;
+  const status = pod.status?.containerStatuses?.find(({ name }) => name === container);
+  const started = status?.state?.waiting === undefined;
   useEffect(() => {
     const end = new AbortController();
     setLines([]);
     setNote('');
-    readLog(`${path}/log?follow=true&tailLines=${TAIL}&container=${container}`, end.signal, (more) => {
-      setLines((old) => [...old, ...more].slice(-LINES_MAX));
-    }).catch((err: Error) => {
-      if (!end.signal.aborted) setNote(err.message);
-    });
+    void readLog(`${path}/log?follow=true&tailLines=${TAIL}&container=${container}`, end.signal, (more) => {
+      if (!end.signal.aborted) setLines((old) => [...old, ...more].slice(-LINES_MAX));
+    })
+      .then(
+        () => 'The log has ended.',
+        (err) => (err instanceof KubeError ? err.message : 'The connection has ended, so later lines are missing.'),
+      )
+      .then((why) => end.signal.aborted || setNote(why));
     return () => end.abort();
-  }, [path, container, started]);
+  }, [path, container, started, status?.restartCount, recoveries.value]);
   useLayoutEffect(() => {
     const element = box.current;
     // A reader who has scrolled up is left there.
@@ -38,14 +43,13 @@ export function Logs({ path, pod }: { readonly path: string; readonly pod: Pod }
     <div class="part value-box">
       <h3>Log</h3>
       <ContainerChoice names={names} chosen={container} onChoose={setContainer} />
-      {lines.length === 0 ? (
-        <p class="faint">{note || 'Nothing was written yet.'}</p>
-      ) : (
+      {lines.length > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, which the keyboard can do then.
         <pre class="log" ref={box} tabIndex={0}>
           {lines.join('\n')}
         </pre>
       )}
+      {(note !== '' || lines.length === 0) && <p class="faint">{note || 'Nothing was written yet.'}</p>}
     </div>
   );
 }
@@ -69,5 +73,7 @@ async function readLog(path: string, end: AbortSignal, onLines: (lines: readonly
     waiting = [...waiting, ...lines].slice(-LINES_MAX);
     if (timer === 0) timer = setTimeout(flush, FLUSH_MS);
   }
-  if (rest !== '') onLines([rest]);
+  if (rest !== '') waiting.push(rest);
+  clearTimeout(timer);
+  flush();
 }

@@ -1,8 +1,9 @@
 import { render } from 'preact';
 import { App } from './app.js';
+import { logIn } from './log-in.js';
 import { followPlace } from './place.js';
-import { followStore } from './store-state.js';
+import { followServer } from './server-state.js';
 
 followPlace();
-followStore();
-render(<App />, document.getElementById('page') as HTMLElement);
+followServer();
+void logIn('').then(() => render(<App />, document.getElementById('page') as HTMLElement));

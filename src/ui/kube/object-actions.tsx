@@ -13,36 +13,42 @@ interface Props {
   readonly object: AnyObject;
 }
 
+type Action = 'scale' | 'restart' | 'delete';
+
 const RESTARTED = ['apps/deployments', 'apps/statefulsets', 'apps/daemonsets'];
 const MERGE = 'application/merge-patch+json';
 
 export function ObjectActions({ kind, path, place, object }: Props): JSX.Element {
-  const [asks, setAsks] = useState<'scale' | 'restart' | 'delete' | null>(null);
-  const end = (): void => setAsks(null);
-  const replicas = object.spec?.replicas;
+  /** An open question is about the object as it was when the question opened. */
+  const [question, setQuestion] = useState<{ readonly asks: Action; readonly about: AnyObject } | null>(null);
+  const ask = (asks: Action): void => setQuestion({ asks, about: object });
+  const end = (): void => setQuestion(null);
+  const { asks, about = object } = question ?? {};
+  const replicas = about.spec?.replicas;
+  const scale = async (form: FormData): Promise<void> => {
+    const wanted = Number(form.get('replicas'));
+    // Writing the same number again would undo a change by somebody else.
+    if (wanted !== replicas) await patch(`${path}/scale`, { spec: { replicas: wanted } });
+  };
   return (
     <>
       {kind.canScale && replicas !== undefined && (
-        <button type="button" onClick={() => setAsks('scale')}>
+        <button type="button" onClick={() => ask('scale')}>
           Scale
         </button>
       )}
       {RESTARTED.includes(idOf(kind)) && (
-        <button type="button" onClick={() => setAsks('restart')}>
+        <button type="button" onClick={() => ask('restart')}>
           Restart
         </button>
       )}
       {kind.verbs.includes('delete') && (
-        <button type="button" onClick={() => setAsks('delete')}>
+        <button type="button" onClick={() => ask('delete')}>
           Delete
         </button>
       )}
       {asks === 'scale' && (
-        <Question
-          label="Scale"
-          onEnd={end}
-          onYes={(form) => patch(`${path}/scale`, { spec: { replicas: Number(form.get('replicas')) } })}
-        >
+        <Question label="Scale" onEnd={end} onYes={scale}>
           <label>
             Pods of {place.name}
             <input name="replicas" type="number" min={0} defaultValue={replicas} required />
@@ -61,7 +67,9 @@ export function ObjectActions({ kind, path, place, object }: Props): JSX.Element
           label="Delete"
           onEnd={end}
           onYes={async () => {
-            await call(path, { method: 'DELETE' });
+            // A StatefulSet gives a new pod the name of the old one.
+            const body = JSON.stringify({ preconditions: { uid: about.metadata.uid } });
+            await call(path, { method: 'DELETE', type: 'application/json', body });
             closeObject();
           }}
         >
@@ -93,21 +101,27 @@ interface QuestionProps {
 
 function Question({ label, onYes, onEnd, children }: QuestionProps): JSX.Element {
   const [error, setError] = useState('');
+  const [isBusy, setBusy] = useState(false);
   return (
     <Dialog label={label} onClose={onEnd}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          onYes(new FormData(event.currentTarget)).then(onEnd, (err: Error) => setError(err.message));
+          setBusy(true);
+          onYes(new FormData(event.currentTarget)).then(onEnd, (err: Error) => {
+            setError(err.message);
+            setBusy(false);
+          });
         }}
       >
         {children}
         {error !== '' && <p role="alert">{error}</p>}
         <div class="actions">
-          <button type="submit" class={label === 'Delete' ? 'main danger' : 'main'}>
+          <button type="submit" class={label === 'Delete' ? 'main danger' : 'main'} disabled={isBusy}>
             {label}
           </button>
-          <button type="button" onClick={onEnd}>
+          {/* The Enter that has opened the question must not confirm it. */}
+          <button type="button" autofocus={label !== 'Scale'} onClick={onEnd}>
             Cancel
           </button>
         </div>

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
-import { call, getJson } from './call.js';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { getJson, getYaml, KubeError } from './call.js';
+import { withoutMetadata } from './edit.js';
 import { Events } from './events.js';
 import type { AnyObject, Kind } from './kinds.js';
 import { PODS, pathOf } from './kinds.js';
@@ -13,7 +14,9 @@ import type { ObjectPlace } from './place.js';
 import { closeObject, follow, idOf, table } from './place.js';
 import type { Pod } from './pod-state.js';
 import { reasonOf, runningContainers } from './pod-state.js';
+import { recoveries } from './server-state.js';
 import { Shell } from './shell.js';
+import { StaleNote } from './stale-note.js';
 import { Yaml } from './yaml.js';
 
 interface Loaded {
@@ -26,19 +29,32 @@ export function ObjectPanel({ kind, place }: { readonly kind: Kind; readonly pla
   const [loaded, setLoaded] = useState<Loaded | null>(null);
   const [error, setError] = useState('');
   const [hasShell, setShell] = useState(false);
-  const load = (): void => {
-    Promise.all([getJson<AnyObject>(path), call(path, { accept: 'application/yaml' }).then((answer) => answer.text())])
-      .then(([object, yaml]) => {
-        setLoaded({ object, yaml: withoutManagedFields(yaml) });
-        setError('');
-      })
-      .catch((err: Error) => setError(err.message));
-  };
   // The row is a new one whenever the object has changed.
   const row = table.value.rows.value?.find(
     ({ name, namespace }) => name === place.name && namespace === place.namespace,
   );
-  useEffect(load, [path, row]);
+  const turns = useRef({ asked: 0, shown: 0 }).current;
+  useEffect(() => {
+    const turn = ++turns.asked;
+    /** A slow response must not replace a later one. */
+    const isLatest = (): boolean => {
+      turns.shown = Math.max(turns.shown, turn);
+      return turns.shown === turn;
+    };
+    Promise.all([getJson<AnyObject>(path), getYaml(path)]).then(
+      ([object, yaml]) => {
+        if (!isLatest()) return;
+        // The bookkeeping of server-side apply is longer than most objects. The server keeps it when an edit leaves it out.
+        setLoaded({ object, yaml: withoutMetadata(yaml, /^managedFields$/) });
+        setError('');
+      },
+      (err: Error) => {
+        if (!isLatest()) return;
+        if (err instanceof KubeError && err.status === 403) setLoaded(null);
+        setError(err.message);
+      },
+    );
+  }, [path, row, recoveries.value]);
   const object = loaded?.object;
   const pod = idOf(kind) === idOf(PODS) && object !== undefined ? (object as unknown as Pod) : null;
   const reason = pod === null ? troubleOf(object ?? {}) : reasonOf(pod);
@@ -67,12 +83,13 @@ export function ObjectPanel({ kind, place }: { readonly kind: Kind; readonly pla
           {error}
         </p>
       )}
+      {error === '' && loaded !== null && <StaleNote reason={table.value.error.value} />}
       {reason !== '' && <p class="reason">{reason}</p>}
       {hasShell && <Shell path={path} names={running} />}
       {labels !== undefined && <OwnPods labels={labels} namespace={place.namespace} />}
       {object?.metadata.uid !== undefined && <Events uid={object.metadata.uid} namespace={place.namespace} />}
       {pod !== null && <Logs path={path} pod={pod} />}
-      {loaded !== null && <Yaml path={path} yaml={loaded.yaml} canWrite={kind.verbs.includes('update')} />}
+      <Yaml path={path} yaml={loaded?.yaml} canWrite={kind.verbs.includes('update')} />
     </section>
   );
 }
@@ -95,12 +112,8 @@ function OwnPods({
   return (
     <div class="part pods">
       <h3>Pods</h3>
+      {pods.rows.value !== null && <StaleNote reason={pods.error.value} />}
       <ObjectTable kind={PODS} table={pods} />
     </div>
   );
-}
-
-/** Bookkeeping of server-side apply, which is longer than most objects. The server keeps it when it is left out. */
-function withoutManagedFields(yaml: string): string {
-  return yaml.replace(/^ {2}managedFields:\n(?: {2}[ -].*\n)*/m, '');
 }

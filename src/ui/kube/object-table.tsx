@@ -32,7 +32,14 @@ narrow.addEventListener('change', () => {
 export function ObjectTable({ kind, table, isWanted = () => true }: Props): JSX.Element {
   const all = table.rows.value;
   const columns = table.columns.value;
-  if (all === null) return <p class="empty">{table.error.value || 'Loading'}</p>;
+  if (all === null && table.error.value !== '') {
+    return (
+      <p class="empty" role="alert">
+        {table.error}
+      </p>
+    );
+  }
+  if (all === null) return <p class="empty">Loading</p>;
   const wanted = all.filter(isWanted);
   if (wanted.length === 0 && !table.isWhole.value) return <p class="empty">Loading</p>;
   if (wanted.length === 0)
