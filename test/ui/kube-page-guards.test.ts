@@ -72,6 +72,7 @@ describe('the page of keel kube', needs('chromium'), () => {
     await box.fill('default');
     await box.press('Enter');
     await page.getByRole('alert').getByText('in the namespace "default"').waitFor();
+    await page.getByText('You may not list the pods in default').waitFor();
     await box.fill('blog');
     await box.press('Enter');
     await button(/blog-pod/).waitFor();

@@ -42,7 +42,7 @@ test(
   },
 );
 
-test('the page opens a shell in a container', needs('chromium'), async () => {
+test('the page opens a shell in a container, and ends it at the logout', needs('chromium'), async () => {
   const world = await KubePageWorld.start({ node: 'process' });
   try {
     const main = { name: 'main', image: 'busybox', command: ['sleep', '600'], env: [{ name: 'WHO', value: 'a pod' }] };
@@ -71,6 +71,14 @@ test('the page opens a shell in a container', needs('chromium'), async () => {
     await prompt.waitFor(WAIT);
     await type('exit 3');
     await page.getByText('The shell has ended: command terminated with non-zero exit code').waitFor(WAIT);
+
+    await page.getByRole('button', { name: 'Shell' }).click();
+    const [socket] = await Promise.all([
+      page.waitForEvent('websocket'),
+      page.getByRole('button', { name: 'Shell' }).click(),
+    ]);
+    await prompt.waitFor(WAIT);
+    await Promise.all([socket.waitForEvent('close'), page.getByRole('button', { name: 'Log out' }).click()]);
     expect(world.browser.errors).toEqual([]);
   } finally {
     await world.stop();

@@ -85,12 +85,13 @@ function Headline(): JSX.Element {
 /** Says in a sentence whether all pods run. */
 function judge(): [tone: string, text: string] {
   if (login.value === null) return ['none', 'Not logged in'];
-  const { rows, columns, error, isLive } = podTable.value;
-  const trouble = serverTrouble.value || error.value;
-  if (trouble !== '') return ['bad', trouble];
+  const { rows, columns, error, isForbidden, isLive } = podTable.value;
+  const where = namespace.value === '' ? '' : ` in ${namespace.value}`;
+  if (serverTrouble.value !== '') return ['bad', serverTrouble.value];
+  if (isForbidden.value) return ['none', `You may not list the pods${where || ' of all namespaces'}`];
+  if (error.value !== '') return ['bad', error.value];
   const all = rows.value;
   if (all === null || !isLive.value) return ['none', 'Connecting'];
-  const where = namespace.value === '' ? '' : ` in ${namespace.value}`;
   if (all.length === 0) return ['none', `No pods yet${where}`];
   const bad = all.filter((row) => isInTrouble(row, columns.value)).length;
   if (bad > 0) return ['warn', `${bad} of ${all.length} pods ${bad === 1 ? 'does' : 'do'} not run${where}`];

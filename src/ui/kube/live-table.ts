@@ -52,6 +52,8 @@ export class LiveTable {
   /** Whether a watch is open that keeps the rows current. */
   readonly isLive = signal(false);
   readonly error = signal('');
+  /** Whether the error is a lack of permission. */
+  readonly isForbidden = signal(false);
   readonly #path: string;
   readonly #query: string;
   readonly #known = new Map<string, Row>();
@@ -87,6 +89,7 @@ export class LiveTable {
     if (status !== 0) this.#version = '';
     this.isLive.value = false;
     this.error.value = message;
+    this.isForbidden.value = status === 403;
     if (status !== 403) return;
     // The user has lost the right to see these rows.
     clearTimeout(this.#timer);
@@ -120,6 +123,7 @@ export class LiveTable {
     const query = `watch=1&allowWatchBookmarks=true&resourceVersion=${this.#version}&${this.#query}`;
     const response = await call(`${this.#path}?${query}`, { accept: AS_TABLE, signal: end });
     this.error.value = '';
+    this.isForbidden.value = false;
     this.isLive.value = true;
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';

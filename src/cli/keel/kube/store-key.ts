@@ -19,7 +19,8 @@ const IDENTITY = '      - identity: {}\n';
 const READS_PLAIN = /^ *- identity: \{\}\s*?(?:\n|$)/m;
 /** The members may still be electing a leader. */
 const STORE_WAIT_MS = 20_000;
-const WRITES_AT_ONCE = 100;
+/** More would wait for each other, and the members would log each one as slow. */
+const WRITES_AT_ONCE = 8;
 
 function keyPath(dataDir: string): string {
   return join(dataDir, 'pki', 'encryption.yaml');
