@@ -47,11 +47,12 @@ async function startApart(): Promise<void> {
 }
 
 /** Creates a Secret as the administrator. @returns the names of all Secrets */
-async function addSecret(name: string): Promise<string[]> {
+async function addSecret(name: string): Promise<unknown[]> {
   const api = new HttpApiClient(fromKubeconfig(join(kubeDir, 'admin.kubeconfig')));
   try {
     const secrets = api.resource(SECRETS);
-    await secrets.create('default', { metadata: { name }, data: { password: btoa('hunter22') } });
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name }, data: { password: btoa('hunter22') } };
+    await secrets.create('default', secret);
     return (await secrets.list('default')).items.map(({ metadata }) => metadata.name);
   } finally {
     api.close();

@@ -46,7 +46,7 @@ test('any JSON value comes back the same through Keel’s own reader', () => {
     fc.property(values(['\ud800', '\udc00']), (value) => {
       expect(parseYamlText(printYaml(value)).value).toEqual(value);
     }),
-    { numRuns: 500, examples: WORDS.map((word) => [{ [word]: word }]) },
+    { numRuns: 500, examples: WORDS.map((word): [unknown] => [{ [word]: word }]) },
   );
 });
 
