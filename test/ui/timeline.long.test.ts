@@ -7,6 +7,7 @@ import { runKeelctl } from '../support/programs/ctl.js';
 import { LONG_TIMEOUTS } from '../support/servers/cluster/etcdctl.js';
 import { Cluster } from '../support/servers/cluster.js';
 import { needs } from '../support/vitest/tiers.js';
+import { setHidden } from './store-world.js';
 
 function lastSpan(page: Page, name: string): Locator {
   return page.getByRole('list', { name, exact: true }).getByRole('listitem').last();
@@ -83,11 +84,8 @@ describe('the timeline', needs('chromium'), () => {
   });
 
   test('leaves a gap without a rate for a hidden tab, a sleep and a login', async () => {
-    const { page, name, ctl } = await openSingleMember();
+    const { cluster, page, name, ctl } = await openSingleMember();
     const peak = () => page.getByText(/peak \d/).textContent();
-    const setHidden = (value: boolean) =>
-      page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${value}, configurable: true });
-        document.dispatchEvent(new Event('visibilitychange'))`);
     const leavesGap = async (interrupt: () => Promise<unknown>): Promise<void> => {
       const gaps = page.getByTitle('Not polled');
       const before = await gaps.count();
@@ -95,21 +93,29 @@ describe('the timeline', needs('chromium'), () => {
       await expect.poll(() => gaps.count()).toBeGreaterThan(before);
     };
     await leavesGap(async () => {
-      await setHidden(true);
+      await setHidden(page, true);
       await ctl('put', 'unseen', '1');
-      await setHidden(false);
+      await setHidden(page, false);
     });
     await grows(page, name);
     expect(await peak()).toMatch(/peak 0$/);
     await expect.poll(() => ctl('put', 'seen', '1').then(peak)).not.toMatch(/peak 0$/);
 
     await leavesGap(() => page.evaluate('{ const { now } = Date; Date.now = () => now() + 60_000; }'));
-    await leavesGap(async () => {
-      await ctl('user', 'add', 'root:secret');
-      await ctl('auth', 'enable');
+    const logIn = async (): Promise<void> => {
       await page.getByLabel('Name').fill('root');
       await page.getByLabel('Password').fill('secret');
       await page.getByRole('button', { name: 'Log in' }).click();
+      await shows(page, name, /^Leader/);
+    };
+    await ctl('user', 'add', 'root:secret');
+    await ctl('auth', 'enable');
+    // The first login starts a new timeline. The next one, after a restart has ended the token, continues it.
+    await logIn();
+    await leavesGap(async () => {
+      await cluster.kill9(name);
+      await cluster.restart(name);
+      await logIn();
     });
   });
 

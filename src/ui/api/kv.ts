@@ -1,3 +1,4 @@
+import { signal } from '@preact/signals';
 import type { Bytes } from './bytes.js';
 import { fromBase64, prefixEnd, toBase64 } from './bytes.js';
 import { read, write } from './call.js';
@@ -32,19 +33,14 @@ export async function getKey(key: Bytes, revision = 0): Promise<Entry | null> {
   return kv === undefined ? null : entryOf(kv);
 }
 
-export async function hasKey(key: Bytes): Promise<boolean> {
-  const { count = 0 } = await read<RangeAnswer>('kv/range', { key: toBase64(key), count_only: true });
-  return Number(count) > 0;
-}
-
 export interface KeyPage {
   readonly keys: readonly Bytes[];
   readonly more: boolean;
 }
 
 /** Keys from `from` on, below `end`. */
-export async function listKeys(from: Bytes, end: Bytes, limit: number): Promise<KeyPage> {
-  const request = { key: toBase64(from || '\0'), range_end: toBase64(end), limit, keys_only: true };
+export async function listKeys(from: Bytes, end: Bytes, limit: number, revision = 0): Promise<KeyPage> {
+  const request = { key: toBase64(from || '\0'), range_end: toBase64(end), limit, revision, keys_only: true };
   const { kvs = [], more = false } = await read<RangeAnswer>('kv/range', request);
   return { keys: kvs.map((kv) => fromBase64(kv.key)), more };
 }
@@ -61,25 +57,28 @@ export function rangeOf(prefix: Bytes): KeyRange {
 
 export interface Count {
   readonly keys: number;
-  /** Revision of the store at that time. */
+  /** The store's newest revision. */
   readonly revision: number;
 }
 
-export async function countKeys(prefix: Bytes): Promise<Count> {
-  const request = { ...rangeOf(prefix), count_only: true };
+export async function countKeys(prefix: Bytes, revision = 0): Promise<Count> {
+  const request = { ...rangeOf(prefix), revision, count_only: true };
   const { count = 0, header } = await read<RangeAnswer>('kv/range', request);
   return { keys: Number(count), revision: Number(header.revision ?? 0) };
 }
 
 /** Keys below a prefix that were written last, newest first. The store reads all of them for it. */
-export async function newestKeys(prefix: Bytes, limit: number): Promise<readonly Entry[]> {
-  const range = rangeOf(prefix);
-  const answer = await read<RangeAnswer>('kv/range', { ...range, limit, sort_target: 'MOD', sort_order: 'DESCEND' });
+export async function newestKeys(prefix: Bytes, limit: number, revision: number): Promise<readonly Entry[]> {
+  const request = { ...rangeOf(prefix), limit, revision, sort_target: 'MOD', sort_order: 'DESCEND' };
+  const answer = await read<RangeAnswer>('kv/range', request);
   return (answer.kvs ?? []).map(entryOf);
 }
 
 /** State of a key after a write that others got ahead of. `theirs` is null if they deleted it. */
 export type WriteResult = { readonly done: true } | { readonly done: false; readonly theirs: Entry | null };
+
+/** The last write of this page. Until its watch brings that revision, the page shows the key as it was before. */
+export const lastWrite = signal({ key: '', revision: 0 });
 
 /**
  * Writes a key if nobody has written it since.
@@ -97,7 +96,10 @@ export async function writeKey(key: Bytes, value: Bytes | null, seen: Entry | nu
     success: [operation],
     failure: [{ request_range: { key: name } }],
   });
-  if (answer.succeeded) return { done: true };
+  if (answer.succeeded) {
+    lastWrite.value = { key, revision: Number(answer.header.revision ?? 0) };
+    return { done: true };
+  }
   const kv = answer.responses?.[0]?.response_range?.kvs?.[0];
   return { done: false, theirs: kv === undefined ? null : entryOf(kv) };
 }

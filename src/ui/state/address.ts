@@ -5,6 +5,8 @@ import { mayLeave } from './unsaved.js';
 export interface Addressed {
   hash(): string;
   enter(hash: string): void;
+  /** The user whose places these are; null if that is not known yet. Only that user is led back to them. */
+  owner?(): string | null;
 }
 
 /** Keeps the place in the address, so that Back, a reload and a link lead to it. Every move asks before it drops an edit. */
@@ -17,25 +19,41 @@ export class Address {
   }
 
   follow(): void {
-    this.#enter();
+    // After a reload, the place waits for the login, which may be its owner's.
+    this.#enter(this.#owner() !== null && this.#isForeign());
     addEventListener('hashchange', () => {
       if (location.hash === this.#place.hash()) return;
       if (mayLeave()) this.#enter();
-      else history.pushState(null, '', this.#place.hash());
+      else history.pushState(this.#owner(), '', this.#place.hash());
     });
   }
 
   /** @param isStep a key press while walking or typing: a run of these is one entry of the history */
   go(hash: string, isStep = false): void {
     if (hash === this.#place.hash() || !mayLeave()) return;
-    history[isStep && this.#wasStep ? 'replaceState' : 'pushState'](null, '', hash);
+    history[isStep && this.#wasStep ? 'replaceState' : 'pushState'](this.#owner(), '', hash);
     this.#enter();
     this.#wasStep = isStep;
   }
 
-  #enter(): void {
+  /** Marks the present entry of the history as the owner's, once the owner is known. */
+  claim(): void {
+    this.#enter();
+  }
+
+  #owner(): string | null {
+    return this.#place.owner?.() ?? null;
+  }
+
+  /** The state of an entry of the history is the name of its owner. A link that was opened or typed has none. */
+  #isForeign(): boolean {
+    return history.state !== null && history.state !== this.#owner();
+  }
+
+  #enter(isForeign = this.#isForeign()): void {
     this.#wasStep = false;
-    batch(() => this.#place.enter(location.hash));
-    if (location.hash !== this.#place.hash()) history.replaceState(null, '', this.#place.hash());
+    batch(() => this.#place.enter(isForeign ? '' : location.hash));
+    const [owner, hash] = [this.#owner() ?? history.state, this.#place.hash()];
+    if (location.hash !== hash || history.state !== owner) history.replaceState(owner, '', hash);
   }
 }

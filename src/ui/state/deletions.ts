@@ -1,11 +1,10 @@
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Bytes } from '../api/bytes.js';
-import { needsLogin, openStream } from '../api/call.js';
+import { currentMember, needsLogin } from '../api/call.js';
 import type { KeyRange } from '../api/kv.js';
-import { entryOf } from '../api/kv.js';
-import type { Event } from '../api/messages.js';
-import { linesOf, pause } from '../api/watch.js';
+import type { Change } from '../api/watch.js';
+import { pause, watch } from '../api/watch.js';
 import { isVisible } from './while-visible.js';
 
 export interface Deletion {
@@ -42,24 +41,14 @@ export class DeletionSearch {
   }
 
   async #followUntilCompacted(end: AbortSignal): Promise<void> {
-    const request = { create_request: { ...this.#range, start_revision: this.#next, filters: ['NOPUT'] } };
-    for await (const answer of linesOf(await openStream('watch', request, end))) {
-      if (answer.compact_revision !== undefined) {
-        this.#next = Number(answer.compact_revision);
-        this.compactRevision.value = this.#next;
-        return;
-      }
-      if (answer.canceled) throw new Error(answer.cancel_reason ?? 'The watch was rejected.');
-      this.error.value = '';
-      this.#take(answer.events ?? []);
-    }
-    throw new Error('The connection ended.');
+    const request = { ...this.#range, start_revision: this.#next, filters: ['NOPUT'] } as const;
+    this.#next = await watch(currentMember(), request, end, (changes) => this.#take(changes));
+    this.compactRevision.value = this.#next;
   }
 
-  #take(events: readonly Event[]): void {
-    const deletions = events
-      .map(({ kv }) => entryOf(kv))
-      .map(({ key, modRevision }) => ({ key, revision: modRevision }));
+  #take(changes: readonly Change[]): void {
+    this.error.value = '';
+    const deletions = changes.map(({ entry }) => ({ key: entry.key, revision: entry.modRevision }));
     const last = deletions.at(-1);
     if (last === undefined) return;
     this.#next = last.revision + 1;

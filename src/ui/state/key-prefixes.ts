@@ -6,127 +6,132 @@ import type { KeyPage } from '../api/kv.js';
 export interface PrefixNode {
   readonly kind: 'prefix';
   readonly prefix: Bytes;
+  readonly separator: string;
   /** Length of the part of the prefix that the names of its children leave out. */
   readonly base: number;
   /** In the order of the store. */
-  children: Node[];
+  readonly children: Node[];
   /** Key from which on the children are not loaded; null: all are. */
   next: Bytes | null;
-  isOpen: boolean;
-  /** Set while more children are being loaded. */
-  loading: Promise<void> | null;
-  error: string;
   /** Number of keys; null: not known yet. */
   count: number | null;
 }
 
-export interface Leaf {
+interface Leaf {
   readonly kind: 'key';
   readonly key: Bytes;
 }
 
-export type Node = PrefixNode | Leaf;
+type Node = PrefixNode | Leaf;
 
-export function newPrefixNode(prefix: Bytes, base = prefix.length): PrefixNode {
-  const state = { isOpen: false, loading: null, error: '', count: null };
-  return { kind: 'prefix', prefix, base, children: [], next: prefix, ...state };
+export interface TreeRow {
+  /** A row of the kind 'rest' stands for the children of a prefix that are not loaded yet. */
+  readonly kind: 'key' | 'prefix' | 'rest';
+  /** The key or the prefix. */
+  readonly place: Bytes;
+  /** Part of the place that the prefixes above do not show. */
+  readonly name: Bytes;
+  readonly depth: number;
+  readonly isOpen: boolean;
+  /** For a prefix, the number of its keys if it is known. For a rest, the number of children that are loaded. */
+  readonly count: number | null;
 }
 
-export function placeOf(node: Node): Bytes {
+/** Separators by preference. A store that has none of the first in its keys is cut at the next. */
+export const SEPARATORS = ['/', ':', '.'];
+
+export function separatorOf(keys: readonly Bytes[]): string {
+  return SEPARATORS.find((one) => keys.some((key) => key.includes(one))) ?? '/';
+}
+
+export function newPrefixNode(prefix: Bytes, separator: string, count: number | null = null): PrefixNode {
+  // A separator at the beginning belongs to the name, as in /registry.
+  const at = prefix.lastIndexOf(separator);
+  const base = at <= 0 ? 0 : at + separator.length;
+  return { kind: 'prefix', prefix, separator, base, children: [], next: prefix, count };
+}
+
+function placeOf(node: Node): Bytes {
   return node.kind === 'prefix' ? node.prefix : node.key;
 }
 
-/** Prefix below `parent` that holds this key; null: the key lies in `parent` itself. */
-export function childPrefixOf(parent: PrefixNode, key: Bytes, separator: string): Bytes | null {
-  // A separator at the beginning belongs to the name, as in /registry.
-  const at = key.indexOf(separator, parent.base + 1);
-  return at < 0 ? null : key.slice(0, at + separator.length);
+/** Makes the child of `parent` for a key: the key itself, or a prefix that holds only this key. */
+function childFor({ separator, base }: PrefixNode, key: Bytes): Node {
+  const at = key.indexOf(separator, base + 1);
+  return at < 0 ? { kind: 'key', key } : newPrefixNode(key.slice(0, at + separator.length), separator, 1);
 }
 
-/** Keys that a page of children asks for, and children after which it stops. */
-const KEYS = 300;
-const CHILDREN = 150;
-
-/**
- * Loads more children. The store has no tree: keys are read in order, and after a page that ends within a prefix
- * the next one begins behind it.
- */
-export async function loadChildren(
-  branch: PrefixNode,
-  separator: string,
-  list: (from: Bytes, end: Bytes, limit: number) => Promise<KeyPage>,
-): Promise<void> {
-  const end = prefixEnd(branch.prefix);
-  const found: Node[] = [];
-  let next = branch.next;
-  while (next !== null && found.length < CHILDREN) {
-    const { keys, more } = await list(next, end, KEYS);
-    for (const key of keys) {
-      const prefix = childPrefixOf(branch, key, separator);
-      const last = found.at(-1);
-      if (prefix === null) found.push({ kind: 'key', key });
-      else if (last?.kind === 'prefix' && last.prefix === prefix) last.count = (last.count ?? 0) + 1;
-      else found.push({ ...newPrefixNode(prefix), count: 1 });
-    }
-    const last = found.at(-1);
-    if (!more || last === undefined) next = null;
-    else if (last.kind === 'key') next = `${last.key}\0`;
+/** Adds the keys from `branch.next` on. After a page that ends within a prefix, the next page begins behind that prefix. */
+export function addPage(branch: PrefixNode, { keys, more }: KeyPage): void {
+  let last: Node | undefined;
+  for (const key of keys) {
+    if (last?.kind === 'prefix' && key.startsWith(last.prefix)) last.count = (last.count ?? 0) + 1;
     else {
-      last.count = null;
-      next = prefixEnd(last.prefix);
-      if (next === end) next = null;
+      last = childFor(branch, key);
+      branch.children.push(last);
     }
   }
-  branch.children.push(...found);
-  branch.next = next;
+  if (!more || last === undefined) branch.next = null;
+  else if (last.kind === 'key') branch.next = `${last.key}\0`;
+  else {
+    last.count = null;
+    const next = prefixEnd(last.prefix);
+    branch.next = next === prefixEnd(branch.prefix) ? null : next;
+  }
 }
 
 /** Children beyond these are dropped when others add more; they are loaded again when somebody scrolls there. */
-const CHILDREN_MAX = 5000;
+export const CHILDREN_MAX = 5000;
 
-/** Adds a new key to the prefixes that are loaded. */
-export function addKey(root: PrefixNode, key: Bytes, separator: string): void {
+/** Lists the loaded prefixes that a key or a prefix begins with, the root first. */
+export function pathTo(root: PrefixNode, place: Bytes): PrefixNode[] {
+  const path = [root];
   for (let branch = root; ; ) {
-    if (branch.count !== null) branch.count++;
-    if (branch.next !== null && key >= branch.next) return;
-    const prefix = childPrefixOf(branch, key, separator);
-    const at = indexOf(branch, prefix ?? key);
-    const there = branch.children[at];
-    if (there !== undefined && placeOf(there) === (prefix ?? key)) {
-      if (there.kind === 'key') return;
-      branch = there;
-      continue;
-    }
-    const node: Node = prefix === null ? { kind: 'key', key } : { ...newPrefixNode(prefix), count: 1 };
-    branch.children.splice(at, 0, node);
-    if (branch.children.length > CHILDREN_MAX) {
-      const dropped = branch.children.pop();
-      if (dropped !== undefined) branch.next = placeOf(dropped);
-    }
-    return;
+    const child = branch.children[indexOf(branch, placeOf(childFor(branch, place)))];
+    if (child?.kind !== 'prefix' || !place.startsWith(child.prefix)) return path;
+    path.push(child);
+    branch = child;
   }
 }
 
-export function removeKey(root: PrefixNode, key: Bytes, separator: string): void {
-  for (let branch = root; ; ) {
-    if (branch.count !== null) branch.count = Math.max(0, branch.count - 1);
-    const prefix = childPrefixOf(branch, key, separator);
-    const at = indexOf(branch, prefix ?? key);
-    const there = branch.children[at];
-    if (there === undefined || placeOf(there) !== (prefix ?? key)) return;
-    if (there.kind === 'key' || there.count === 1) {
-      branch.children.splice(at, 1);
-      return;
-    }
-    branch = there;
-  }
+export function findPrefix(root: PrefixNode, prefix: Bytes): PrefixNode | undefined {
+  return pathTo(root, prefix).find((node) => node.prefix === prefix);
 }
 
-/** Loaded prefix in which a key or another prefix lies, below the first one. */
-export function childPrefixNode(parent: PrefixNode, place: Bytes, separator: string): PrefixNode | null {
-  const prefix = childPrefixOf(parent, place, separator);
-  const child = prefix === null || prefix === place ? undefined : parent.children[indexOf(parent, prefix)];
-  return child?.kind === 'prefix' && child.prefix === prefix ? child : null;
+/** Adds a key that did not exist to the prefixes that are loaded. */
+export function addKey(root: PrefixNode, key: Bytes): void {
+  const path = pathTo(root, key);
+  for (const node of path) if (node.count !== null) node.count++;
+  const branch = path.at(-1) ?? root;
+  if (branch.next !== null && key >= branch.next) return;
+  const child = childFor(branch, key);
+  branch.children.splice(indexOf(branch, placeOf(child)), 0, child);
+  const dropped = branch.children.length > CHILDREN_MAX ? branch.children.pop() : undefined;
+  if (dropped !== undefined) branch.next = placeOf(dropped);
+}
+
+/** Removes a key that existed. The prefixes between it and the root must have counts, which tell when they are empty. */
+export function removeKey(root: PrefixNode, key: Bytes): void {
+  const path = pathTo(root, key);
+  for (const node of path) if (node.count !== null) node.count--;
+  const branch = path.findLast(({ count }) => count !== 0) ?? root;
+  const place = placeOf(childFor(branch, key));
+  const at = indexOf(branch, place);
+  const child = branch.children[at];
+  if (child !== undefined && placeOf(child) === place) branch.children.splice(at, 1);
+}
+
+export function rowsOf(branch: PrefixNode, opened: ReadonlySet<Bytes>, depth = 0, rows: TreeRow[] = []): TreeRow[] {
+  for (const node of branch.children) {
+    const place = placeOf(node);
+    const isOpen = node.kind === 'prefix' && opened.has(place);
+    const count = node.kind === 'prefix' ? node.count : null;
+    rows.push({ kind: node.kind, place, name: place.slice(branch.base), depth, isOpen, count });
+    if (isOpen) rowsOf(node, opened, depth + 1, rows);
+  }
+  const { prefix, next, children } = branch;
+  if (next !== null) rows.push({ kind: 'rest', place: prefix, name: '', depth, isOpen: false, count: children.length });
+  return rows;
 }
 
 /** Position of a child, or that at which it would be. */

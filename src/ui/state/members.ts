@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { ApiError, callMember, currentMember, isBlocked, needsLogin, read, useMembers } from '../api/call.js';
+import { ApiError, callMember, currentMember, needsLogin, read, useMembers } from '../api/call.js';
 import type { Member, MembersResponse, StatusAnswer } from '../api/messages.js';
 import { hasGapSince, record } from './samples.js';
 import type { Role } from './spans.js';
@@ -50,6 +50,14 @@ export const leaderId = computed(() => {
   const id = known.find(({ term, leader }) => term === newest && leader !== '0')?.leader ?? null;
   return members.value.find((member) => member.id === id)?.status ? id : null;
 });
+
+const blocked = new Set<string>();
+document.addEventListener('securitypolicyviolation', ({ blockedURI }) => blocked.add(blockedURI));
+
+/** The page's Content-Security-Policy lets it call only the members that the cluster had when the page was loaded. */
+function isBlocked(origin: string): boolean {
+  return [...blocked].some((url) => `${url}/`.startsWith(`${origin}/`));
+}
 
 /** Gives the role that the member itself reports, which the others may not agree with. */
 export function roleOf({ id, url, isLearner, status }: MemberRow): Role {
@@ -138,7 +146,7 @@ async function listMembers(): Promise<void> {
       home = { id: header.member_id ?? '', origin };
     }
     list = answer.members ?? [];
-    useMembers(list.filter(({ ID }) => ID !== home.id).flatMap(({ clientURLs }) => clientURLs?.slice(0, 1) ?? []));
+    useMembers(list.flatMap(({ ID, clientURLs = [] }) => (ID === home.id ? [home.origin] : clientURLs.slice(0, 1))));
     membersError.value = '';
   } catch (err) {
     if (needsLogin.value) return;

@@ -1,26 +1,27 @@
-import { signal } from '@preact/signals';
+import { batch, signal } from '@preact/signals';
 import type { Bytes } from '../api/bytes.js';
+import { owner } from '../api/call.js';
 import { Address } from './address.js';
+import type { Selection } from './key-model.js';
+import { unsaved } from './unsaved.js';
 
 export type View = 'keys' | 'leases' | 'access' | 'top';
 
-/** Keys below a prefix, or one key. */
-export interface Selection {
-  readonly kind: 'below' | 'key';
-  readonly bytes: Bytes;
-}
-
 export const view = signal<View>('keys');
 export const selection = signal<Selection>({ kind: 'below', bytes: '' });
-/** Prefix that the tree and the live changes are limited to. */
+/** Prefix that the tree and the live changes are limited to. A selected prefix always lies within it. */
 export const search = signal<Bytes>('');
 
 export const address = new Address({
   hash: () => hashOf(view.peek(), selection.peek()),
+  owner: () => owner.peek(),
   enter(hash) {
     const [, name = '', rest = ''] = /^#([a-z]+)=?(.*)$/.exec(hash) ?? [];
     view.value = name === 'leases' || name === 'access' || name === 'top' ? name : 'keys';
-    if (view.value === 'keys') selection.value = { kind: name === 'key' ? 'key' : 'below', bytes: decode(rest) };
+    if (view.value !== 'keys') return;
+    const bytes = decode(rest);
+    selection.value = { kind: name === 'key' ? 'key' : 'below', bytes };
+    if (name !== 'key' && !bytes.startsWith(search.value)) search.value = bytes;
   },
 });
 
@@ -39,6 +40,15 @@ export function openKey(key: Bytes, isStep = false): void {
 
 export function openPrefix(prefix: Bytes, isStep = false): void {
   address.go(hashOf('keys', { kind: 'below', bytes: prefix }), isStep);
+}
+
+/** Limits the tree to a prefix, and shows its changes unless that would drop an edit. */
+export function searchFor(prefix: Bytes): void {
+  if (prefix === search.value) return;
+  batch(() => {
+    search.value = prefix;
+    if (unsaved.value === 0) openPrefix(prefix, true);
+  });
 }
 
 /** Goes back from a key, then from a prefix, to everything. */

@@ -1,13 +1,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { fromBase64, prefixEnd, shown } from '../api/bytes.js';
+import type { Permission } from '../api/auth.js';
+import { describeKeys, permissionsOf, rolesOf } from '../api/auth.js';
 import { read } from '../api/call.js';
-
-interface Permission {
-  readonly permType?: string;
-  readonly key?: string;
-  readonly range_end?: string;
-}
 
 interface Access {
   readonly isOn: boolean;
@@ -75,29 +70,13 @@ async function load(): Promise<Access> {
   const { roles = [] } = await read<{ roles?: string[] }>('auth/role/list', {});
   return {
     isOn: status.enabled ?? false,
-    users: await Promise.all(
-      users.map(async (name) => ({
-        name,
-        roles: (await read<{ roles?: string[] }>('auth/user/get', { name })).roles ?? [],
-      })),
-    ),
-    roles: await Promise.all(
-      roles.map(async (name) => ({
-        name,
-        permissions: (await read<{ perm?: Permission[] }>('auth/role/get', { role: name })).perm ?? [],
-      })),
-    ),
+    users: await Promise.all(users.map(async (name) => ({ name, roles: await rolesOf(name) }))),
+    roles: await Promise.all(roles.map(async (name) => ({ name, permissions: await permissionsOf(name) }))),
   };
 }
 
-const VERBS: Readonly<Record<string, string>> = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
+const VERBS = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
 
-function describePermission({ permType = 'READ', key, range_end }: Permission): string {
-  const first = fromBase64(key);
-  const end = fromBase64(range_end);
-  const verb = VERBS[permType] ?? permType;
-  if (end === '') return `${verb} ${shown(first)}`;
-  if (end === '\0')
-    return first === '' || first === '\0' ? `${verb} all keys` : `${verb} ${shown(first)} and all behind`;
-  return end === prefixEnd(first) ? `${verb} ${shown(first)}…` : `${verb} ${shown(first)} to ${shown(end)}`;
+function describePermission(permission: Permission): string {
+  return `${VERBS[permission.type]} ${describeKeys(permission)}`;
 }

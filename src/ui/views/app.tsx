@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { needsLogin, userName } from '../api/call.js';
+import { needsLogin, owner } from '../api/call.js';
+import { logOut } from '../state/login.js';
 import type { View } from '../state/place.js';
 import { close, openView, selection, view } from '../state/place.js';
 import { unsaved } from '../state/unsaved.js';
@@ -43,11 +44,18 @@ export function App(): JSX.Element {
               {name}
             </button>
           ))}
-          {userName.value !== '' && <span class="user">{userName}</span>}
+          {owner.value && (
+            <>
+              <span class="user">{owner.value}</span>
+              <button type="button" onClick={logOut}>
+                Log out
+              </button>
+            </>
+          )}
         </nav>
       </header>
       {needsLogin.value && <Login />}
-      {/* An edit waits, hidden, for the next login. */}
+      {/* An edit waits, hidden, for the next login of its user. */}
       {(!needsLogin.value || unsaved.value > 0) && <Body />}
     </>
   );

@@ -1,10 +1,13 @@
+import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { shown } from '../api/bytes.js';
-import { BACK } from '../api/watch.js';
-import type { ChangeRow } from '../state/changes.js';
-import { error, isPaused, pause, shownChanges, showsDeletions, state } from '../state/changes.js';
+import type { ChangeRow } from '../state/change-log.js';
+import { BACK } from '../state/change-log.js';
+import { model } from '../state/keys.js';
 import { openKey, selection } from '../state/place.js';
 import { DeletionList } from './deletion-list.js';
+import { LiveLabel } from './live-label.js';
 import { clock } from './number-formats.js';
 import { Revision } from './revision.js';
 import { UndoCommand, withUndoLines } from './undo-command.js';
@@ -12,12 +15,18 @@ import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;
 
+/** Whether the list shows the deletions of the whole history instead of the last changes. */
+const showsDeletions = signal(false);
+
 /** Last changes below the selected prefix, and new ones as they come. */
 export function ChangeList(): JSX.Element {
-  const changes = shownChanges.value;
+  const keys = model.value.shown.value;
   const { bytes } = selection.value;
-  const isLive = state.value === 'live';
-  const isDenied = !isLive && /denied/.test(error.value);
+  const isLive = keys.state === 'live';
+  const isDenied = keys.state === 'denied';
+  const [paused, setPaused] = useState<readonly ChangeRow[] | null>(null);
+  useLayoutEffect(() => setPaused(null), [bytes, isDenied]);
+  const changes = paused ?? keys.changes;
   const newest = changes[0]?.revision ?? 0;
   const below = bytes !== '' && (
     <>
@@ -42,9 +51,9 @@ export function ChangeList(): JSX.Element {
     <section class="changes" aria-label="Changes">
       <div class="bar">
         <h2>Last changes{below}</h2>
-        <span class="state">{isPaused.value ? 'paused' : isLive ? 'live' : isDenied ? '' : error.value}</span>
-        <button type="button" aria-pressed={isPaused.value} onClick={() => pause(!isPaused.value)}>
-          {isPaused.value ? 'Go on' : 'Pause'}
+        {paused ? <span class="state">paused</span> : <LiveLabel of={keys} />}
+        <button type="button" aria-pressed={paused !== null} onClick={() => setPaused(paused ? null : changes)}>
+          {paused ? 'Go on' : 'Pause'}
         </button>
         <button type="button" onClick={toggleDeletions}>
           Deletions

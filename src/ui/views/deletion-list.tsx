@@ -4,7 +4,7 @@ import { shown } from '../api/bytes.js';
 import { rangeOf } from '../api/kv.js';
 import type { Deletion, DeletionSearch } from '../state/deletions.js';
 import { DELETIONS_MAX, useDeletions } from '../state/deletions.js';
-import { useKeyExists } from '../state/key-exists.js';
+import { useKeyExists } from '../state/keys.js';
 import { openKey } from '../state/place.js';
 import { grouped } from './number-formats.js';
 import { Revision } from './revision.js';

@@ -1,23 +1,30 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Bytes } from '../api/bytes.js';
 import { shown } from '../api/bytes.js';
 import type { Entry } from '../api/kv.js';
-import { getKey, writeKey } from '../api/kv.js';
-import { changeOfKey } from '../state/changes.js';
+import { lastWrite, writeKey } from '../api/kv.js';
+import { useKey } from '../state/keys.js';
 import { close } from '../state/place.js';
 import { DeleteQuestion } from './delete-question.js';
 import { Editor } from './editor.js';
 import { History } from './history.js';
 import { LeaseTime } from './lease-time.js';
+import { LiveLabel } from './live-label.js';
 import { grouped, size } from './number-formats.js';
 import { PutBackQuestion } from './put-back-question.js';
 import { Value } from './value.js';
 
 /** A key: its value, its revisions, and what can be done with it. */
 export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
+  const keys = useKey(name);
+  const isDenied = keys.state === 'denied';
+  // A new search brings a new model. The key stays as it was until that model has loaded it.
+  const known = useRef<Entry | null | undefined>(undefined);
+  if (keys.entries.has(name)) known.current = keys.entries.get(name);
   /** Undefined: not loaded yet; null: there is no such key. */
-  const [newest, setNewest] = useState<Entry | null | undefined>(undefined);
+  const newest = isDenied ? undefined : known.current;
+  const isOutdated = lastWrite.value.key === name && lastWrite.value.revision > keys.revision;
   const [older, setOlder] = useState<Entry | null>(null);
   /** Held here, so that the editor stays when others change or delete the key. */
   const [inEditor, setInEditor] = useState<Entry | null>(null);
@@ -25,42 +32,26 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
   /** The watch keeps `newest` current, so the guard of a delete stays with the version about which the user was asked. */
   const [toDelete, setToDelete] = useState<Entry | null>(null);
   const [toPutBack, setToPutBack] = useState<Entry | null>(null);
-  const [error, setError] = useState('');
 
-  const load = (): void => {
-    const lastChange = changeOfKey.peek();
-    getKey(name)
-      .then((entry) => {
-        // A change that the watch has brought meanwhile may be newer than this response.
-        if (changeOfKey.peek() === lastChange) setNewest(entry);
-        setError('');
-      })
-      .catch((err: Error) => setError(err.message));
-  };
-  useEffect(load, [name]);
-  const change = changeOfKey.value;
-  useEffect(() => {
-    if (change?.entry.key === name) setNewest(change.type === 'delete' ? null : change.entry);
-  }, [change, name]);
-
-  const entry = inEditor ?? older ?? newest;
+  const entry = inEditor ?? (isDenied ? null : (older ?? newest));
   return (
     <section class="key" aria-label="Key">
       <div class="bar">
         <h2>
           <code>{shown(name)}</code>
         </h2>
-        {older && !isEditing && (
+        <LiveLabel of={keys} />
+        {older && !isEditing && !isDenied && (
           <button type="button" onClick={() => setToPutBack(older)}>
             Put back this version
           </button>
         )}
         {newest && !isEditing && (
           <>
-            <button type="button" onClick={() => setInEditor(older ?? newest)}>
+            <button type="button" disabled={isOutdated} onClick={() => setInEditor(older ?? newest)}>
               {older === null ? 'Edit' : 'Edit this one'}
             </button>
-            <button type="button" onClick={() => setToDelete(newest)}>
+            <button type="button" disabled={isOutdated} onClick={() => setToDelete(newest)}>
               Delete
             </button>
           </>
@@ -69,15 +60,12 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           Close
         </button>
       </div>
-      {error !== '' && (
+      {isDenied && (
         <p class="empty" role="alert">
-          {error}{' '}
-          <button type="button" onClick={load}>
-            Try again
-          </button>
+          You may not read this key.
         </p>
       )}
-      {newest === null && older === null && error === '' && <p class="empty">There is no such key now.</p>}
+      {newest === null && older === null && <p class="empty">There is no such key now.</p>}
       {entry && (
         <>
           <Facts entry={entry} />
@@ -92,11 +80,10 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           {isEditing ? (
             <Editor
               entry={entry}
-              newest={newest ?? null}
+              newest={known.current ?? null}
               onEnd={() => {
                 setInEditor(null);
                 setOlder(null);
-                load();
               }}
             />
           ) : (
@@ -120,19 +107,11 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
           onEnd={(isWritten) => {
             setToPutBack(null);
             if (isWritten) setOlder(null);
-            load();
           }}
         />
       )}
       {toDelete && (
-        <DeleteQuestion
-          name={name}
-          onDelete={() => writeKey(name, null, toDelete)}
-          onEnd={() => {
-            setToDelete(null);
-            load();
-          }}
-        />
+        <DeleteQuestion name={name} onDelete={() => writeKey(name, null, toDelete)} onEnd={() => setToDelete(null)} />
       )}
     </section>
   );

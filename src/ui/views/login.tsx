@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { logIn } from '../api/call.js';
+import { owner } from '../api/call.js';
+import { logIn } from '../state/login.js';
+import { unsaved } from '../state/unsaved.js';
 
 export function Login(): JSX.Element {
   const [error, setError] = useState('');
@@ -19,7 +21,14 @@ export function Login(): JSX.Element {
   return (
     <main class="login">
       <form onSubmit={(event) => void submit(event)}>
-        <p>This cluster has users.</p>
+        <p>{owner.value ? `The login of ${owner.value} has ended.` : 'This cluster has users.'}</p>
+        {unsaved.value > 0 && (
+          <p>
+            {owner.value
+              ? `The unsaved changes are kept only if ${owner.value} logs in again.`
+              : 'A login drops the unsaved changes.'}
+          </p>
+        )}
         <label>
           Name
           <input name="name" autocomplete="username" required autofocus />
