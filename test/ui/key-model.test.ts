@@ -120,8 +120,9 @@ test('the model equals the store at its revision, through writes, compactions, l
       await write(client.txn(Txn.if().do(...first.map((key) => Op.put(key, 'first')))));
       startWithMembers(links.flatMap(({ endpoints }) => endpoints));
       const model = new KeyModel(range, { beatMs: 20, pageKeys: 3 });
-      const seen: Shown[] = [];
-      model.shown.subscribe((shown) => void seen.push(shown));
+      const seen: [Shown, number][] = [];
+      let shownAt = revision;
+      model.shown.subscribe((shown) => void seen.push([shown, shownAt]));
       model.select(range);
       if (range.kind === 'key') model.hold(range.bytes);
       /** Asks for what the views would ask for if all rows were in sight. */
@@ -157,6 +158,7 @@ test('the model equals the store at its revision, through writes, compactions, l
             await Promise.all(links.map((link) => (link === own ? link.cut() : link.heal())));
           } else if (one.do === 'hide or show') {
             stop?.();
+            shownAt = revision;
             stop = stop === null ? model.start() : null;
           } else if (one.do === 'pass' && stop !== null) {
             for (let i = 0; i < one.calls; i++) {
@@ -181,9 +183,15 @@ test('the model equals the store at its revision, through writes, compactions, l
         const partAt = (at: number) => JSON.stringify([...(history.get(at) ?? [])].filter(([key]) => isInRange(key)));
         await until(() => {
           look();
-          const { state, rows, revision: at } = model.shown.value;
+          const { state, rows, changes, revision: at } = model.shown.value;
           const isLoaded = rows.every(({ kind, count }) => kind === 'key' || (kind === 'prefix' && count !== null));
-          return state === 'live' && isLoaded && partAt(at) === partAt(revision);
+          const endsWithTruth = changes.every(({ key }) => {
+            const newest = changes.find((change) => change.key === key)!;
+            return (
+              history.get(revision)!.get(key)?.modRevision === (newest.type === 'put' ? newest.revision : undefined)
+            );
+          });
+          return state === 'live' && isLoaded && endsWithTruth && partAt(at) === partAt(revision);
         });
       } finally {
         stop?.();
@@ -191,7 +199,10 @@ test('the model equals the store at its revision, through writes, compactions, l
         held = null;
         await Promise.all(links.map((link) => link.heal()));
       }
-      for (const shown of seen) if (shown.revision > 0) expectTrue(range, shown);
+      for (const [shown, shownAt] of seen) {
+        if (shown.revision > 0) expectTrue(range, shown);
+        if (shown.state === 'live') expect(shown.revision, 'the revision that is live').toBeGreaterThanOrEqual(shownAt);
+      }
     },
   );
   await checkAsync(property, { runs: 25 });

@@ -99,7 +99,8 @@ export async function callMember<T>(origin: string, path: string, request: objec
 
 /** Metrics of a member as Prometheus reads them; '' if it gives none. */
 export async function metricsOf(origin: string): Promise<string> {
-  const response = await fetch(`${origin}/metrics`, { cache: 'no-store' }).catch(() => null);
+  const init = { method: 'GET', cache: 'no-store' } as const;
+  const response = await fetch(`${origin}/metrics`, init).catch(() => null);
   return response?.ok ? await response.text().catch(() => '') : '';
 }
 
