@@ -87,12 +87,9 @@ export class KeySnapshot {
 
   /** Takes one step towards what the views want, the most urgent first. @returns false if nothing is missing */
   async loadMore(): Promise<boolean> {
-    return (
-      (await this.loadEntries()) ||
-      (await this.#loadChildren()) ||
-      (await this.#loadCounts()) ||
-      (await this.#loadLastWrites())
-    );
+    if (await this.loadEntries()) return true;
+    const loaded = [await this.#loadChildren(), await this.#loadCounts()];
+    return loaded.includes(true) || (await this.#loadLastWrites());
   }
 
   /** @returns false if no value is missing */
