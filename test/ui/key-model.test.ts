@@ -205,5 +205,8 @@ test('the model equals the store at its revision, through writes, compactions, l
       }
     },
   );
-  await checkAsync(property, { runs: 25 });
+  // Few draws put a compaction between the snapshot, which takes four calls here, and the start of its watch.
+  const puts = ['a/a', 'c'].map((key) => ({ do: 'put', key }));
+  const gap = [{ kind: 'key', bytes: 'a/a' }, ['a'], [{ do: 'pass', calls: 4 }, ...puts, { do: 'compact' }]];
+  await checkAsync(property, { runs: 25, examples: [gap] });
 });
