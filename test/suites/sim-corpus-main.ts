@@ -81,7 +81,7 @@ async function warnOfBrokenTwin(newTwins: () => Twins): Promise<string> {
   for (let seed = 1; seed <= Number(seeds); seed++) {
     const { run, warning } = newTwins();
     warnings.length = 0;
-    const failure = await checkUnderFaults((sim) => run(sim, false), { seed }).then(
+    const failure = await checkUnderFaults((sim) => run(sim, false), { seed, allowUntested: true }).then(
       () => null,
       (error: Error) => error,
     );

@@ -114,7 +114,17 @@ export interface CalmRun {
   readonly dependsOnRealTime: boolean;
 }
 
-export function warningsOf(first: CalmRun, repeat: CalmRun, coverage: Record<string, ProcessCoverage>): string[] {
+/** Something that a search may not have tested. */
+export interface Gap {
+  readonly text: string;
+  /** Whether the search knows that the work is untested, however many runs it makes. Such a gap fails the search. */
+  readonly isCertain: boolean;
+}
+
+export const certain = (text: string): Gap => ({ text, isCertain: true });
+const possible = (text: string): Gap => ({ text, isCertain: false });
+
+export function gapsOf(first: CalmRun, repeat: CalmRun, coverage: Record<string, ProcessCoverage>): Gap[] {
   const [before, after] = [workOf(first), workOf(repeat)];
   // Real waits give each run another length, so only a repeat without any work shows that something has changed.
   const hasDropped = first.dependsOnRealTime ? before > 0 && after === 0 : after < before / 2;
@@ -122,12 +132,14 @@ export function warningsOf(first: CalmRun, repeat: CalmRun, coverage: Record<str
     hasDropped && (repeat.activities.get(name)?.work ?? 0) < work ? name : [],
   );
   const others = new Map([...first.activities].filter(([name]) => !slowed.includes(name)));
-  const warnings = processWarnings(others, coverage);
-  if (!hasDropped) return warnings;
+  const gaps = processGaps(others, coverage);
+  if (!hasDropped) return gaps;
   return [
-    `${slowed.join(', ')} did less work when the search repeated its first run at its end: the writes and served calls of all processes fell from ${before} to ${after}. ` +
-      "State may have survived outside the test's function, such as a queue or a flag in a module, so later runs may have tested little. Make all state inside the test's function",
-    ...warnings,
+    certain(
+      `${slowed.join(', ')} did less work when the search repeated its first run at its end: the writes and served calls of all processes fell from ${before} to ${after}. ` +
+        "State may have survived outside the test's function, such as a queue or a flag in a module, so later runs may have tested little. Make all state inside the test's function",
+    ),
+    ...gaps,
   ];
 }
 
@@ -135,27 +147,29 @@ function workOf({ activities }: CalmRun): number {
   return [...activities.values()].reduce((sum, { work }) => sum + work, 0);
 }
 
-/** Returns at most one warning for each process. */
-function processWarnings(calm: Activities, coverage: Record<string, ProcessCoverage>): string[] {
+/** Returns at most one gap for each process. */
+function processGaps(calm: Activities, coverage: Record<string, ProcessCoverage>): Gap[] {
   return [...calm].flatMap(([name, activity]) => {
     const doubt = doubtAbout(name, activity);
-    if (doubt !== undefined) return `${doubt}, so its work may be untested`;
+    if (doubt !== undefined) return { ...doubt, text: `${doubt.text}, so its work may be untested` };
     const { starts, requests, waits, faults } = coverage[name]!;
     if (requests + waits === 0)
-      return `${name} did nothing: it made no request and no wait. Give it work, and use its own client`;
+      return certain(`${name} did nothing: it made no request and no wait. Give it work, and use its own client`);
     if (starts > activity.starts && requests + waits === activity.requests + activity.waits)
-      return `${name} did nothing after the first run. A module runs only once, so start the service with a function`;
-    return faults === 0 ? `no fault has struck ${name}. Raise the option runs, or give it work before sim.heal()` : [];
+      return certain(
+        `${name} did nothing after the first run. A module runs only once, so start the service with a function`,
+      );
+    if (faults > 0) return [];
+    return possible(`no fault has struck ${name}. Raise the option runs, or give it work before sim.heal()`);
   });
 }
 
 /** Says what has gone wrong for a process in the run without faults, if anything. */
-function doubtAbout(name: string, activity: Activity): string | undefined {
+function doubtAbout(name: string, activity: Activity): Gap | undefined {
   const { isInCrashLoop, exits, hasRecovered, exitCode, served, callError } = activity;
-  if (isInCrashLoop) return loopText(activity);
-  if (exits.length > 0 && !hasRecovered) return `${exits[0]} without any fault`;
-  if (exitCode !== 0) return `${name} has ended with process.exitCode ${exitCode} without any fault`;
-  return served > 0 || callError === undefined
-    ? undefined
-    : `every call of ${name} has failed without any fault (${callError})`;
+  if (isInCrashLoop) return certain(loopText(activity));
+  if (served === 0 && callError !== undefined)
+    return certain(`every call of ${name} has failed without any fault (${callError})`);
+  if (exits.length > 0 && !hasRecovered) return possible(`${exits[0]} without any fault`);
+  return exitCode === 0 ? undefined : possible(`${name} has ended with process.exitCode ${exitCode} without any fault`);
 }

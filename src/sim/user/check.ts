@@ -2,11 +2,12 @@ import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { optionCheck } from '../../base/util/objects/option-check.js';
 import { Rng } from '../../base/util/rng.js';
-import { coverageOf, warningsOf } from './activity.js';
+import type { Gap } from './activity.js';
+import { certain, coverageOf, gapsOf } from './activity.js';
 import type { Fault, FaultKind, ProcessCoverage, Schedule, Simulation } from './api.js';
 import { explained, notReplayed } from './failure.js';
 import { withVirtualGlobals } from './globals.js';
-import { earlyHealWarnings, expiredLeasesOf } from './lease-coverage.js';
+import { earlyHeals, expiredLeasesOf } from './lease-coverage.js';
 import type { Outcome, RunOptions, Test } from './run.js';
 import { runOnce } from './run.js';
 import type { Target, Waits } from './schedules.js';
@@ -24,6 +25,8 @@ export interface CheckOptions {
   readonly timeLimitMs?: number | undefined;
   /** Lets a run pass although a process waits for something real, such as a timer, a response or a worker. The default is false. */
   readonly allowRealWaits?: boolean | undefined;
+  /** Lets a search pass with a warning although it has left a process or the expiry of a lease untested. The default is false. */
+  readonly allowUntested?: boolean | undefined;
   /** Runs only this schedule. A failure prints it. */
   readonly replay?: Schedule | undefined;
 }
@@ -46,7 +49,7 @@ const EARLIER_POINTS_MAX = 16;
 
 const checkOptions = optionCheck<CheckOptions>(
   'checkUnderFaults',
-  { runs: true, seed: true, kinds: true, timeLimitMs: true, allowRealWaits: true, replay: true },
+  { runs: true, seed: true, kinds: true, timeLimitMs: true, allowRealWaits: true, allowUntested: true, replay: true },
   { aliases: { numRuns: 'runs', faults: 'kinds', schedule: 'replay', timeoutMs: 'timeLimitMs' } },
 );
 const checkRunOptions = optionCheck<Pick<CheckOptions, 'timeLimitMs' | 'allowRealWaits'>>('simulate', {
@@ -81,10 +84,11 @@ export async function checkUnderFaults(
   options: CheckOptions = {},
 ): Promise<CheckResult> {
   checkOptions(options);
-  const { runs = 100, seed = randomInt(2 ** 31), replay } = options;
+  const { runs = 100, seed = randomInt(2 ** 31), allowUntested = false, replay } = options;
   const [kinds, limits] = [checkedKinds(options.kinds), { ...limitsOf(options), rejectsCrashLoops: true }];
   mustBeWhole('runs', runs, 1);
   mustBeWhole('seed', seed, 0);
+  mustBeBoolean('allowUntested', allowUntested);
   // In fast-check too, a property fails by returning false.
   const property: Test = async (sim) => {
     if ((await test(sim)) === false) throw new Error('the test has returned false');
@@ -105,17 +109,30 @@ export async function checkUnderFaults(
   const tried = replay === undefined ? { seed, runs } : { seed: replay.seed ?? 0, runs: 1 };
   const processes = coverageOf(passed.map(({ activities }) => activities));
   const leases = passed.map((run) => run.leases);
-  const warnings = repeat ? [...warningsOf(passed[0]!, repeat, processes), ...earlyHealWarnings(leases)] : [];
-  for (const warning of warnings) console.warn(`keel/sim: ${warning}`);
+  if (repeat)
+    reportGaps([...gapsOf(passed[0]!, repeat, processes), ...earlyHeals(leases).map(certain)], { seed, allowUntested });
   const faultsByKind = Object.fromEntries(counts);
   return { ...tried, faults: struck.length, faultsByKind, processes, expiredLeases: expiredLeasesOf(leases) };
 }
 
 function limitsOf({ timeLimitMs = TIME_LIMIT_MS, allowRealWaits = false }: CheckOptions): RunOptions {
   mustBeWhole('timeLimitMs', timeLimitMs, 1);
-  if (typeof allowRealWaits !== 'boolean')
-    throw new TypeError(`allowRealWaits must be true or false, not ${allowRealWaits}`);
+  mustBeBoolean('allowRealWaits', allowRealWaits);
   return { timeLimitMs, allowRealWaits };
+}
+
+function mustBeBoolean(name: string, value: unknown): void {
+  if (typeof value !== 'boolean') throw new TypeError(`${name} must be true or false, not ${value}`);
+}
+
+function reportGaps(gaps: readonly Gap[], { seed, allowUntested }: { seed: number; allowUntested: boolean }): void {
+  if (!allowUntested && gaps.some(({ isCertain }) => isCertain)) {
+    const list = gaps.map(({ text }) => `- ${text}.\n`).join('');
+    throw new Error(
+      `the search with seed ${seed} has found no failure, but has left work untested:\n${list}If that is intended, add the option allowUntested: true`,
+    );
+  }
+  for (const { text } of gaps) console.warn(`keel/sim: ${text}`);
 }
 
 interface Search extends RunOptions {

@@ -96,8 +96,8 @@ export function expiredLeasesOf(runs: readonly LeaseOutcome[]): Record<number, n
   return sums;
 }
 
-/** Returns a warning for each TTL whose leases never expired because the faults ended too early. */
-export function earlyHealWarnings(runs: readonly LeaseOutcome[]): string[] {
+/** Returns a sentence for each TTL whose leases never expired because the faults ended too early. */
+export function earlyHeals(runs: readonly LeaseOutcome[]): string[] {
   return Object.entries(expiredLeasesOf(runs)).flatMap(([ttl, count]) => {
     const spared = runs.flatMap((run) => run.spared).filter((lease) => lease.ttl === Number(ttl));
     if (count > 0 || spared.length === 0) return [];

@@ -12,9 +12,8 @@ type Main = (client: KeelClient) => Promise<unknown>;
 async function searchWith(program: (sim: Simulation) => unknown, options: CheckOptions = {}) {
   const warnings: string[] = [];
   const warn = vi.spyOn(console, 'warn').mockImplementation((warning) => warnings.push(warning));
-  const result = await checkUnderFaults(program, { seed: 1, runs: 6, kinds: ['disconnect'], ...options }).finally(() =>
-    warn.mockRestore(),
-  );
+  const all = { seed: 1, runs: 6, kinds: ['disconnect'], allowUntested: true, ...options } as const;
+  const result = await checkUnderFaults(program, all).finally(() => warn.mockRestore());
   return { ...result, warnings };
 }
 
@@ -76,6 +75,41 @@ test('a search warns once of each process that loops, gives up, does nothing, or
     expect.stringContaining('idler did nothing'),
     expect.stringContaining('no fault has struck sleeper'),
   ]);
+});
+
+describe('without allowUntested', () => {
+  const beside = (main: (context: ProcessContext) => unknown) =>
+    checkUnderFaults(
+      async (sim) => {
+        void sim.process('worker', ({ client }) => put(client).catch(() => {}));
+        void sim.process('other', async (context) => main(context)).catch(() => {});
+        await sleep(5000);
+      },
+      { seed: 1, runs: 6, kinds: ['pause'] },
+    );
+  const once = (main: Main) => {
+    let runs = 0;
+    return async ({ client }: ProcessContext) => runs++ === 0 && main(client);
+  };
+
+  test.each<[string, (context: ProcessContext) => unknown]>([
+    ['other did nothing: ', () => {}],
+    ['other did nothing after the first run', once(get)],
+    ['other did less work', once((client) => put(client).then(() => put(client)))],
+    ['It has exited', ({ client }) => exitsAfter(get)(client)],
+    ['every call of other has failed', ({ expose }) => expose(() => JSON.parse(''))().catch(() => {})],
+    ['no lease with a TTL of 12 s has expired', ({ client }) => client.register('up', '', { ttl: 12 })],
+  ])('a search fails that would have to warn "%s"', async (gap, main) => {
+    const message = await messageOf(beside(main));
+    expect(message).toContain(gap);
+    expect(message).toContain('allowUntested');
+  });
+
+  test('a search passes if a process exits, but has worked under faults', async () => {
+    using warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    await beside(({ client }) => exitsAfter(put)(client));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('without any fault')]]);
+  });
 });
 
 test('a pass counts the starts, requests, waits and faults of each process', async () => {
