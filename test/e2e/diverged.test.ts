@@ -1,5 +1,6 @@
 // @module-tag extended
 /** Real clients beside a member that has diverged and may not be rebuilt. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
@@ -78,7 +79,11 @@ test('a diverged last survivor serves under CORRUPT until etcdctl disarms it', n
   const { dataDir, endpoint, process: member } = cluster.member('m1');
 
   const saved = await runKeelutl(['snapshot', 'save', join(cluster.dir, 'saved.db'), '--data-dir', dataDir]);
-  expect(saved).toMatchObject({ code: 0, err: expect.stringContaining('has diverged from the majority') });
+  expect(saved).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/has diverged from the majority.*--skip-damaged/),
+  });
+  expect(existsSync(join(cluster.dir, 'saved.db'))).toBe(false);
   const rescue = async (file: string) =>
     (await runKeelutl(['snapshot', 'save', join(cluster.dir, file), '--data-dir', dataDir, '--skip-damaged'])).out;
   expect(await rescue('rescued.db')).toContain('Cannot tell whether the keys are right');

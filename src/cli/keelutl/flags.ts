@@ -8,7 +8,12 @@ const PEER_URL = advertisePeerUrls.join();
 
 export const SAVE_FLAGS = [
   flag('data-dir', 'string', '', 'Required. The data directory of a stopped keel member'),
-  flag('skip-damaged', 'bool', 'false', 'Save all that is intact in a damaged store, and list the keys that are lost'),
+  flag(
+    'skip-damaged',
+    'bool',
+    'false',
+    'Save all that is intact in a damaged or diverged store, and list the keys that are lost',
+  ),
 ];
 
 export const VERIFY_FLAGS = [HISTORY, IDENTITY];

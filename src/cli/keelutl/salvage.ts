@@ -11,6 +11,7 @@ import { provenLastIndex } from '../../store/storage/wal/index.js';
 import type { Context } from '../common/context.js';
 import { log } from './log.js';
 import { withStoredRows } from './read-store.js';
+import { hasDiverged } from './stopped-store.js';
 
 const CANNOT_TELL_ROWS =
   'Cannot tell all that is lost: a part of the store cannot be read, so any key, lease, user or role may be missing or outdated';
@@ -52,8 +53,7 @@ export function withSalvagedStore(
     // The count proves nothing here, since a file that is lost may have replaced rows, or deleted as many as it has added.
     if (hasUnreadRows || missing < 0) lines.push(CANNOT_TELL_ROWS);
     if (counted !== null) lines.push(...lossesAtEnd(env, dataDir, index, saved.lastRevision));
-    if (readNote(env.disk, dataDir, 'state.diverged') !== null)
-      lines.push(`${CANNOT_TELL_KEYS}: this member has diverged from the majority`);
+    if (hasDiverged(env, dataDir)) lines.push(`${CANNOT_TELL_KEYS}: this member has diverged from the majority`);
     else if (hasCorruptAlarm(saved.rows)) lines.push(`${CANNOT_TELL_KEYS}: the alarm CORRUPT is raised`);
     io.out(lines.length === 0 ? 'Nothing was lost\n' : `${lines.join('\n')}\n`);
   });

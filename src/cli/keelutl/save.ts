@@ -11,6 +11,11 @@ import type { Context } from '../common/context.js';
 import { log } from './log.js';
 import { withReadOnlyStore } from './read-store.js';
 import { withSalvagedStore } from './salvage.js';
+import { hasDiverged } from './stopped-store.js';
+
+const DIVERGED =
+  'this member has diverged from the majority, so its keys may be wrong; ' +
+  'save the data directory of another member, or give --skip-damaged to save this one anyway';
 
 /** Runs `snapshot save`: writes the store of a stopped member to a snapshot file. */
 export async function runSave(context: Context, args: string[]): Promise<void> {
@@ -35,7 +40,11 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
       io.out(`Snapshot saved at ${path}\nServer version ${file.version}\n`);
     };
     if (flags.bool('skip-damaged')) return withSalvagedStore(env, context, dataDir, save);
-    await withReadOnlyStore(env, context, dataDir, save).catch((err: Error & { code?: string }) => {
+    const saveIfSound = (store: ReadOnlyStore): Promise<void> => {
+      if (hasDiverged(env, dataDir)) throw new Fail(Exit.ERROR, `${dataDir}: ${DIVERGED}`);
+      return save(store);
+    };
+    await withReadOnlyStore(env, context, dataDir, saveIfSound).catch((err: Error & { code?: string }) => {
       if (err instanceof Fail || NOT_DAMAGE.has(err.code)) throw err;
       throw new Fail(Exit.ERROR, `${err.message}; --skip-damaged saves all that is intact, and lists what is lost`);
     });

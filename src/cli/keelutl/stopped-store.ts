@@ -9,7 +9,6 @@ import { BackendError, OFFLINE_RULES, openBackend } from '../../store/storage/ba
 import { done } from '../../tools/offline/env.js';
 import { Exit, Fail } from '../../tools/terminal/fail.js';
 import type { Context } from '../common/context.js';
-import { log } from './log.js';
 
 export function isFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
@@ -44,19 +43,21 @@ export function storeFolderOf(dataDir: string): string {
   return dir;
 }
 
+/** Whether the member has heard that its state differs from the majority's, and has not been cleared since. */
+export function hasDiverged({ disk }: RealEnv, dataDir: string): boolean {
+  return readNote(disk, dataDir, 'state.diverged') !== null;
+}
+
 const LOCK_RETRY_MS = 250;
-const DIVERGED =
-  'this member has diverged from the majority, so its keys may be wrong; use the data directory of another member if you can';
 
 /** Runs `work` under the lock of the data directory, and waits for that until --timeout, which is for ever if it is 0. */
 export async function whileStopped<T>(
   { disk }: RealEnv,
-  { flags, io }: Context,
+  { flags }: Context,
   dataDir: string,
   mode: LockMode,
   work: () => Promise<T>,
 ): Promise<T> {
-  if (readNote(disk, dataDir, 'state.diverged') !== null) log(io, 'warn', DIVERGED, { 'data-dir': dataDir });
   for (const end = performance.now() + (flags.duration('timeout') || Infinity); ; await sleep(LOCK_RETRY_MS)) {
     // A lock file that root has made could keep the member's own user out.
     const unlock = disk.lock(lockFile(dataDir), existsSync(lockFile(dataDir)) ? mode : 'shared');
