@@ -1,6 +1,6 @@
 export { type CheckRefusal, checkDeleteRange, checkPut, checkRange, refuseRevision } from './check-range.js';
 export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
-export { FINISHED_COMPACT } from './compactor.js';
+export { FINISHED_COMPACT, SCHEDULED_COMPACT } from './compactor.js';
 export type { HistorySizes } from './history-sizes.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
 export type { Preload } from './load.js';
@@ -9,7 +9,7 @@ export { OfflineIndex } from './offline-index.js';
 export type { StoreTraffic } from './op-counts.js';
 export { putCompactedJump, putJump, REVISION_JUMP } from './put-jump.js';
 export { hasFilter } from './read/select.js';
-export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
+export { encodeRevision, isTombstone, isVoidDeletion, mainOf, subOf } from './revision.js';
 export { type Salvage, salvage } from './salvage.js';
 export { type MvccStore, openMvcc } from './store.js';
 export { storedBytes } from './stored-bytes.js';

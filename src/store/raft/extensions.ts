@@ -9,7 +9,7 @@ import type { NodeId } from './types.js';
 import { Role } from './types.js';
 
 export type LostEntriesControl = Readonly<
-  Pick<LostEntries, 'withholdsVote' | 'lostIndex' | 'leaderLacksCommitted' | 'voteAgain'>
+  Pick<LostEntries, 'withholdsVote' | 'lostIndex' | 'leaderLacksCommitted' | 'foundLeaderLacking' | 'voteAgain'>
 >;
 
 export class QuickFailoverControl {

@@ -49,6 +49,11 @@ export class LostEntries {
     this.#trace?.('is caught up and votes again');
   }
 
+  /** Sets `leaderLacksCommitted` for this term. Only the server can find that out from a snapshot. */
+  foundLeaderLacking(): void {
+    this.leaderLacksCommitted = true;
+  }
+
   termChanged(): void {
     this.#claim = 0;
     this.#falseClaim = 0;

@@ -109,10 +109,10 @@ export class DiskHarness {
   }
 
   /** Up to the newest revision that was acknowledged. */
-  compact(): void {
+  compact(node = this.nodes[0]): void {
     const req = { ...CompactionRequest.make(), revision: Math.max(...this.acked.values()) };
     let done = false;
-    this.nodes[0]?.enter((member) =>
+    node?.enter((member) =>
       member.compact(req, CompactionRequest.encode(req), NO_DEADLINE, {
         ok: () => {
           done = true;

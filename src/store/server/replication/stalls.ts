@@ -45,7 +45,8 @@ export class Stalls {
       this.#causes.set(id, { cause, checks });
       return checks % REPEAT_CHECKS === 0;
     };
-    if ((!publisher.isDone || raft.leader === 0n) && isNews(raft.id, this.#awaited())) {
+    const hasNoLeader = raft.leader === 0n || raft.lostEntries.leaderLacksCommitted;
+    if ((!publisher.isDone || hasNoLeader) && isNews(raft.id, this.#awaited())) {
       const peers = hub.metrics();
       log.warn(`${publisher.isDone ? 'no leader' : 'not serving clients yet'}; waiting for ${this.#awaited()}`, {
         leader: hex(raft.leader),

@@ -11,7 +11,7 @@ export { MemoryBackend } from './memory-backend.js';
 export { buildBackend, openBackend } from './open.js';
 export type { BackendOptions } from './options.js';
 export { OFFLINE_RULES } from './options.js';
-export { continueCrc, rowBytes } from './row.js';
+export { continueCrc, rowBytes, rowCrc } from './row.js';
 export { UNKNOWN_HASH } from './state-hash.js';
 export type { StoreBuilder } from './store-builder.js';
 export type { StoredBackend } from './stored-backend.js';

@@ -22,6 +22,8 @@ type EndCallback = (err: SnapshotError | null, header: SnapshotHeader | null) =>
  * Calls may overlap; they are queued in order. After a failure every later call gets the same error.
  */
 export class SnapshotImport {
+  /** Gets each row, whose memory it must not keep. */
+  onRow: ((row: ChunkRow) => void) | null = null;
   readonly #env: Env;
   readonly #backend: StoredBackend;
   readonly #revisions: RowListener | null;
@@ -159,6 +161,7 @@ export class SnapshotImport {
         throw corrupt(`rows out of order at ${key.toString('hex')}`);
       this.#builder!.put(bucket, key, value, crc);
       if (bucket === Bucket.key) this.#revisions?.add(key, value);
+      this.onRow?.(row);
       this.#bytes += key.length + value.length;
       last = row;
     }

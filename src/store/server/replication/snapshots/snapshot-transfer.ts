@@ -12,12 +12,17 @@ import type { SnapshotHeader } from '../../../storage/snapshot/index.js';
 import { exportSnapshot, SnapshotImport } from '../../../storage/snapshot/index.js';
 import { parseConfState } from '../../state/conf-changes.js';
 import type { MemberParts } from '../parts.js';
+import { Continuation } from './continuation.js';
 import { DatabaseSink } from './database-sink.js';
 import type { KeptLog } from './kept-log.js';
 import { sendDatabase } from './send-database.js';
 
 /** Size of the first chunk: the leader's term, u64 big endian. The exporter's chunks follow. */
 const TERM_BYTES = 8;
+/** After this many failures in a row, the pause before a member's next snapshot doubles from PAUSE_MS up to PAUSE_MS_MAX. */
+const QUICK_TRIES = 3;
+const PAUSE_MS = 200;
+const PAUSE_MS_MAX = 5000;
 
 /** Completely received snapshot. */
 interface ReceivedSnapshot {
@@ -46,6 +51,8 @@ export class SnapshotTransfer {
   readonly #isQuarantined: () => boolean;
   /** For each member that is being sent a snapshot, the term in which the transfer began. */
   readonly #sending = new Map<bigint, number>();
+  /** For each member, the number of transfers in a row that have failed. */
+  readonly #failures = new Map<bigint, number>();
   #receiving: SnapshotImport | null = null;
   #arrived: ReceivedSnapshot | null = null;
   #installing = false;
@@ -84,13 +91,15 @@ export class SnapshotTransfer {
     const ended = this.sent.begin(to, this.#env.clock.now);
     const report = (err: Error | null): void => {
       ended(err === null);
-      if (this.#sending.get(to) === term) this.#sending.delete(to);
       if (err === null) this.#log.info('sent database snapshot', { to: hex(to) });
       else this.#log.warn('failed to send database snapshot', { to: hex(to), error: err.message });
-      if (!leads()) return;
-      if (err !== null) this.#kept.release(to);
-      this.#raft.reportSnapshot(to, err === null);
-      this.#wake();
+      if (err !== null && leads()) this.#kept.release(to);
+      this.#afterPause(to, err, () => {
+        if (this.#sending.get(to) === term) this.#sending.delete(to);
+        if (!leads()) return;
+        this.#raft.reportSnapshot(to, err === null);
+        this.#wake();
+      });
     };
     const obstacle = (): Error | null => (this.#isQuarantined() ? new Error('this member has diverged') : null);
     this.#backend.flush((flushError) => {
@@ -120,19 +129,32 @@ export class SnapshotTransfer {
     });
   }
 
+  /** Raft tries again at the next heartbeat, and each try flushes the store. A member may refuse snapshots until an operator acts. */
+  #afterPause(to: bigint, err: Error | null, go: () => void): void {
+    const failures = err === null ? 0 : (this.#failures.get(to) ?? 0) + 1;
+    if (failures === 0) this.#failures.delete(to);
+    else this.#failures.set(to, failures);
+    if (failures <= QUICK_TRIES) go();
+    else this.#env.timers.set(Math.min(PAUSE_MS * 2 ** (failures - QUICK_TRIES - 1), PAUSE_MS_MAX), go);
+  }
+
   // --- the receiver ---
 
   /**
    * Accepts the leader's snapshot, and drops a snapshot that is still being received, whose sender may have died silently. It
-   * refuses during an installation, because the new snapshot would replace the rows that are being installed.
+   * refuses during an installation, because the new snapshot would replace the rows that are being installed. It also refuses a leader
+   * that lacks this member's committed writes, since only the operator can tell which of the two histories to keep.
    */
   readonly receive = (from: bigint): SnapshotSink | null => {
     if (this.#installing || this.#arrived !== null) return null;
+    if (this.#raft.lostEntries.leaderLacksCommitted && !this.#isQuarantined()) return null;
     if (this.#receiving !== null && from !== this.#raft.leader) return null;
     this.#receiving?.abort();
     this.#log.info('receiving database snapshot', { from: hex(from) });
     const preload = this.#mvcc.preload();
     const rows = new SnapshotImport(this.#env, this.#backend, preload);
+    const continuation = new Continuation(this.#backend, this.#mvcc);
+    rows.onRow = (row) => continuation.add(row);
     this.#receiving = rows;
     const ended = this.received.begin(from, this.#env.clock.now);
     let term = -1;
@@ -149,6 +171,8 @@ export class SnapshotTransfer {
           if (this.#receiving !== rows) return cb(new Error('snapshot: a newer one has taken its place'));
           this.#receiving = null;
           if (err !== null || header === null) return rows.abort(() => cb(err ?? new Error('snapshot: incomplete')));
+          const refusal = this.#refusalOf(header, continuation, from);
+          if (refusal !== null) return rows.abort(() => cb(refusal));
           this.#offer({ header, rows, preload }, from, term);
           cb(null);
         });
@@ -174,6 +198,20 @@ export class SnapshotTransfer {
       return null;
     }
   };
+
+  #refusalOf({ index }: SnapshotHeader, continuation: Continuation, from: bigint): Error | null {
+    // Raft ignores a snapshot that is not ahead, and a diverged member's own writes prove nothing.
+    if (index <= this.#raft.commitIndex || this.#isQuarantined()) return null;
+    const revision = continuation.lackingRevision();
+    if (revision === null) return null;
+    this.#raft.lostEntries.foundLeaderLacking();
+    this.#log.error(
+      "snapshot refused: the leader lacks acknowledged writes of this member; keep this member's data directory, " +
+        'and see "A leader lacks entries of a follower" in the runbook',
+      { from: hex(from), revision },
+    );
+    return new Error(`snapshot: it lacks the write of revision ${revision}`);
+  }
 
   #offer(arrived: ReceivedSnapshot, from: bigint, term: number): void {
     this.#arrived = arrived;
