@@ -107,7 +107,7 @@ export class RealEnv implements Env {
 
   openObjects(url: string, options: ObjectStoreOptions = {}): ObjectStore {
     if (url.startsWith('s3:')) return openS3(url, { onWarning: (text) => this.log.warn(text), ...options });
-    return new FolderStore(fileURLToPath(url));
+    return new FolderStore(fileURLToPath(url), options);
   }
 
   fatal(err: Error): void {

@@ -2,16 +2,24 @@ import { randomBytes } from 'node:crypto';
 import type { Worker } from 'node:worker_threads';
 import { errorFrom } from '../../util/files/system-error.js';
 import type { IoCallback } from '../../util/interfaces/env.js';
-import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/interfaces/object-store.js';
+import type {
+  ExpectedMount,
+  ListPage,
+  ObjectStore,
+  ObjectUpload,
+  StoredObject,
+} from '../../util/interfaces/object-store.js';
 import { startThread } from '../../util/runtime/thread-options.js';
 import { threadProgram } from '../thread-program.js';
 import type { FolderCall, FolderResponse } from './folder-worker.js';
 import { folderWorker } from './folder-worker.js';
+import { mountCheck } from './mount-check.js';
 
 type Callback = (err: Error | null, value: FolderResponse['value']) => void;
 
 const NOTHING = Buffer.alloc(0);
 const ALL: ListPage = { after: '', limit: Number.POSITIVE_INFINITY };
+const FIND_MOUNT_EVERY_MS = 60_000;
 
 /**
  * Objects as files in a folder, readable by their owner alone. The folder may be on a network disk that hangs, so all calls run
@@ -28,11 +36,28 @@ export class FolderStore implements ObjectStore {
   #hangs = false;
   /** Memory of finished writes, for the next ones. It is shared: once a buffer is transferred, V8 checks all others at each access. */
   readonly #spare: SharedArrayBuffer[] = [];
+  /** Null if the mount is not checked. */
+  #mountPoint: string | null;
+  readonly #mountTimer: NodeJS.Timeout | undefined;
 
-  /** @param limitMs time without a response after which all calls fail */
-  constructor(root: string, limitMs = 60_000) {
+  /** @param options.limitMs time without a response after which all calls fail */
+  constructor(root: string, { limitMs = 60_000, mount }: { limitMs?: number | undefined; mount?: ExpectedMount } = {}) {
     this.#root = root;
     this.#limitMs = limitMs;
+    this.#mountPoint = mount?.known ?? null;
+    const onFound = mount?.onFound;
+    if (onFound === undefined) return;
+    // A follower makes no calls, and must know its mount by the time it leads.
+    this.#findMount(onFound);
+    this.#mountTimer = setInterval(() => this.#findMount(onFound), FIND_MOUNT_EVERY_MS).unref();
+  }
+
+  #findMount(onFound: (point: string) => void): void {
+    this.#call({ op: 'find-mount' }, (_, point) => {
+      if (typeof point !== 'string' || point === '' || point === this.#mountPoint) return;
+      this.#mountPoint = point;
+      onFound(point);
+    });
   }
 
   put(name: string, bytes: Buffer, done: IoCallback): void {
@@ -74,6 +99,7 @@ export class FolderStore implements ObjectStore {
   /** The thread removes unfinished objects, and ends. */
   close(): void {
     clearTimeout(this.#timer);
+    clearInterval(this.#mountTimer);
     this.#waiting = [];
     this.#worker?.removeAllListeners('message').postMessage(null);
     this.#worker?.unref();
@@ -126,8 +152,8 @@ export class FolderStore implements ObjectStore {
   }
 
   #start(): Worker {
-    const worker = startThread(threadProgram(folderWorker), {
-      workerData: { root: this.#root, canSyncFolders: process.platform !== 'win32' },
+    const worker = startThread(threadProgram(folderWorker, mountCheck), {
+      workerData: { root: this.#root, mountPoint: this.#mountPoint, canSyncFolders: process.platform !== 'win32' },
       resourceLimits: { maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     });
     worker.on('message', (response: FolderResponse) => {

@@ -3,6 +3,7 @@ import type * as Path from 'node:path';
 import type * as Threads from 'node:worker_threads';
 import type { ErrorFields } from '../../util/files/system-error.js';
 import type { ListPage, StoredObject } from '../../util/interfaces/object-store.js';
+import type { mountCheck } from './mount-check.js';
 
 /** `part` is the name under which an object is written until it is complete. */
 export type FolderCall =
@@ -16,25 +17,34 @@ export type FolderCall =
   | { readonly op: 'abort'; readonly part: string }
   | { readonly op: 'read'; readonly name: string; readonly offset: number; readonly length: number }
   | { readonly op: 'list'; readonly prefix: string; readonly page: ListPage }
-  | { readonly op: 'delete'; readonly name: string };
+  | { readonly op: 'delete'; readonly name: string }
+  | { readonly op: 'find-mount' };
 
 /** Responses come in the order of the calls. */
 export interface FolderResponse {
   readonly error: ErrorFields | null;
   /** The file of a call that has failed. */
   readonly file?: string;
-  readonly value: Uint8Array | StoredObject[] | null;
+  readonly value: Uint8Array | StoredObject[] | string | null;
+}
+
+interface FolderSettings {
+  readonly root: string;
+  /** The known mount point, which may be empty; null if the mount is not checked. */
+  readonly mountPoint: string | null;
+  readonly canSyncFolders: boolean;
 }
 
 /**
  * Program of the thread that works on a folder of backups. Started from its source text, like disk-worker.ts, so it may use
  * nothing from outside the function but types.
  */
-export function folderWorker(load: (name: string) => unknown): void {
+export function folderWorker(load: (name: string) => unknown, makeMountCheck: typeof mountCheck): void {
   const fs = load('node:fs') as typeof Fs;
   const { dirname, join } = load('node:path') as typeof Path;
   const threads = load('node:worker_threads') as typeof Threads;
-  const { root, canSyncFolders } = threads.workerData as { root: string; canSyncFolders: boolean };
+  const { root, mountPoint, canSyncFolders } = threads.workerData as FolderSettings;
+  const checkMount = mountPoint === null ? () => '' : makeMountCheck(load, root, mountPoint);
   const PARTS = '.partial';
   /** A large object is synced in steps, so that no single sync holds up the files of the log. */
   const SYNC_BYTES = 16 << 20;
@@ -176,6 +186,8 @@ export function folderWorker(load: (name: string) => unknown): void {
   };
 
   const run = (call: FolderCall): FolderResponse['value'] => {
+    if (call.op === 'find-mount') return checkMount();
+    if (call.op !== 'abort') checkMount();
     if (call.op === 'read') return read(call.name, call.offset, call.length);
     if (call.op === 'list') {
       const objects: StoredObject[] = [];

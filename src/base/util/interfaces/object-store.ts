@@ -30,6 +30,15 @@ export interface ObjectStoreOptions {
   readonly onWait?: (reason: string) => void;
   /** Is told of a setting that is ignored. The real environment logs it by default. */
   readonly onWarning?: (text: string) => void;
+  /** If given, all calls for a folder fail while the mount on which it belongs is missing. */
+  readonly mount?: ExpectedMount;
+}
+
+export interface ExpectedMount {
+  /** The mount point that `onFound` has reported for this URL; empty if there is none. */
+  readonly known: string;
+  /** If given, the mount is also looked for while no calls are made. */
+  readonly onFound?: (point: string) => void;
 }
 
 /** Part of a list. A response with fewer than `limit` objects is the last one. */

@@ -8,9 +8,11 @@ import type { Entry } from '../../raft/index.js';
 import type { BackupSnapshot, Completion } from '../api.js';
 import { BACKUP_HEARTBEAT_MS, recipientsOf } from '../config.js';
 import { refusal, ServerError } from '../errors.js';
+import type { Divergence } from '../maintenance/divergence.js';
 import type { Quarantine } from '../maintenance/quarantine.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
+import { openDestination } from './destination.js';
 import { isHistory } from './history.js';
 import type { BackupFile } from './layout/layout.js';
 import { Ownership } from './ownership.js';
@@ -34,6 +36,7 @@ export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
   readonly reads: ReadBarrier;
   readonly quarantine: Pick<Quarantine, 'isActive' | 'mayWriteBackup'>;
+  readonly divergence: Pick<Divergence, 'isDisputed'>;
 }
 
 /** A member that is `stopping` only uploads its last entries. */
@@ -88,10 +91,7 @@ export class Backup {
     // A few seconds of writes must fit under any budget, or the backup would have gaps.
     const tailBytes = Math.min(config.tuning.backupTailBytes, Math.max(4 << 20, (2 / 3) * poolsOf(config).caches));
     const tail = new Tail(env.clock, raft.log, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
-    const store = env.openObjects(config.backupUrl, {
-      sse: config.backupS3Sse,
-      sseKmsKeyId: config.backupS3SseKmsKeyId,
-    });
+    const store = openDestination(env, config);
     const clocks = new Clocks(env.clock);
     const encryption = new Encryption(raft, recipientsOf(config));
     const report = new Report({ env, log, config, clocks, encryption });

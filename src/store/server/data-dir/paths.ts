@@ -55,6 +55,7 @@ export const NOTES = [
   'state.differs',
   'state.diverged',
   'backup.doubt',
+  'backup.mount',
   'wal.path',
   'wal.identity',
   'wal.replacing',

@@ -1,5 +1,7 @@
 import { hex } from '../../../base/util/bytes/hex.js';
 import { majority } from '../../../base/util/majority.js';
+import type { Task } from '../../../base/util/time/task.js';
+import { wait } from '../../../base/util/time/task.js';
 import type { PeerResponder, RequestOf, ResponseOf } from '../../peer/index.js';
 import type { MemberParts } from '../replication/parts.js';
 import { AlarmType } from '../state/alarms.js';
@@ -16,6 +18,9 @@ const OWN_INTERVALS = 3;
 /** First pause after a comparison that has not covered the entry in doubt, ms. It doubles up to the leader's interval. */
 const RETRY_MS = 100;
 const LOG_EVERY_MS = 60_000;
+/** How long `isDisputed` waits for a majority to apply an entry, and for each response, ms. */
+const AWAIT_MAJORITY_MS = 3000;
+const AWAIT_RESPONSE_MS = 1000;
 
 type Report = ResponseOf<'state-hashes'>;
 
@@ -109,6 +114,37 @@ export class Divergence {
     this.#hurry();
   }
 
+  /**
+   * Finds out whether this member's state after the entry at `index` may be wrong: another voter differs, and no majority agrees with this
+   * member. A state that cannot be compared is not disputed.
+   */
+  *isDisputed(index: number): Task<boolean> {
+    const { env, raft, hub, memberId } = this.#parts;
+    if (this.#off || !this.hasHash) return false;
+    let differs = false;
+    for (const end = env.clock.now() + AWAIT_MAJORITY_MS; ; ) {
+      const { voters } = raft.confState;
+      const mayRespond = (id: bigint): boolean => id !== memberId && hub.activeSince(id) >= 0 && !hub.runsEtcd(id);
+      if (!voters.some(mayRespond)) return differs;
+      const reports = yield* wait<Reports>((done) =>
+        this.#ask({ withRecent: true }, (all) => done(null, all), AWAIT_RESPONSE_MS),
+      );
+      const quarantined = quarantinedAmong(reports);
+      const trusted = voters.filter((id) => !quarantined.includes(id));
+      // A member that has just installed a snapshot may only repeat this member's state.
+      const witnesses = trusted.filter((id) => id === memberId || reports.get(id)?.isCopy !== true);
+      for (const all of comparableTrails(reports, memberId)) {
+        const trails = atIndexesOf(memberId, all);
+        const ofWitnesses = new Map([...trails].filter(([id]) => witnesses.includes(id)));
+        if (confirmedIndex(trails.get(memberId) ?? [], ofWitnesses, voters, []) >= index) return false;
+        differs ||= differingSides(trails, trusted).length > 0;
+      }
+      if (differs) this.compareSoon();
+      if (env.clock.now() >= end) return differs;
+      yield* wait((done) => env.timers.set(RETRY_MS, () => done(null)));
+    }
+  }
+
   #hurry(): void {
     this.#retryMs = RETRY_MS;
     this.#selfAt = 0;
@@ -160,7 +196,7 @@ export class Divergence {
     return [...raft.confState.voters, ...raft.confState.learners].filter((id) => id !== memberId);
   }
 
-  #ask(request: { readonly withRecent: boolean }, cb: (reports: Reports) => void): void {
+  #ask(request: { readonly withRecent: boolean }, cb: (reports: Reports) => void, limitMs = this.#everyMs): void {
     const { hub, memberId } = this.#parts;
     const others = this.#others;
     const reports = new Map<bigint, Report>();
@@ -169,7 +205,7 @@ export class Divergence {
     let left = others.length;
     if (left === 0) finish();
     for (const id of others) {
-      hub.request(id, 'state-hashes', request, this.#everyMs, (err, response) => {
+      hub.request(id, 'state-hashes', request, limitMs, (err, response) => {
         if (err === null && response?.format === FORMAT) reports.set(id, response);
         if (--left === 0) finish();
       });

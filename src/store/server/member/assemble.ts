@@ -306,7 +306,8 @@ function makeControl(
   const reconciler = new Reconciler({ ...base, reads, changes, inspector, tlsChange });
 
   // Backup
-  const backup = config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine });
+  const backup =
+    config.backupUrl === '' ? null : new Backup({ ...base, reads, quarantine, divergence: jobs.divergence });
   const missedRestore = new MissedRestore(base);
   return {
     peers,

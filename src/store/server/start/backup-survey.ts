@@ -30,7 +30,7 @@ export class BackupSurvey {
   /** Lists the backup again and again until `close`, since a mount may appear, and the member may wait long for its peers. */
   keepListing(onListed: () => void): void {
     // One store serves all listings, so that a mount that hangs blocks only one thread.
-    this.#store ??= this.#env.openObjects(this.#flags.backupUrl);
+    this.#store ??= this.#env.openObjects(this.#flags.backupUrl, { mount: { known: '' } });
     this.#cancel = runTask(listWrittenHistories(this.#store, this.#written), (err, written) => {
       if (err instanceof AssertionError) return this.#env.fatal(err);
       // A history that has vanished still counts, since its mount may be gone.

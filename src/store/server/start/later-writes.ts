@@ -1,4 +1,5 @@
 /** After --force-new-cluster: tells the operator if the backup has writes that only the lost members had. */
+
 import { AssertionError } from '../../../base/util/assert.js';
 import { hex } from '../../../base/util/bytes/hex.js';
 import type { Env } from '../../../base/util/interfaces/env.js';
@@ -6,9 +7,11 @@ import type { ObjectStore } from '../../../base/util/interfaces/object-store.js'
 import { isoTime } from '../../../base/util/text/iso-time.js';
 import type { Task } from '../../../base/util/time/task.js';
 import type { Entry } from '../../raft/index.js';
+import { openDestination } from '../backup/destination.js';
 import type { BackupFile } from '../backup/layout/layout.js';
 import { linkOf, linksDiffer } from '../backup/layout/layout.js';
 import { LogListing, listHistories, listSnapshots } from '../backup/layout/listing.js';
+import type { MemberConfig } from '../config.js';
 import { withListTimeout } from './list-timeout.js';
 
 /** The member's state before --force-new-cluster. */
@@ -35,9 +38,9 @@ const LOOK_BACK_ENTRIES = 500;
 const WAY_OUT = 'see "The quorum is lost" in the runbook';
 
 /** Warns if the backup has later writes, or cannot be listed. Reads only the names of files, so it needs no key. */
-export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): Task<void> {
+export function* reportLaterWrites(env: Env, config: MemberConfig, survivor: Survivor): Task<void> {
   const log = env.log.with({ caller: 'store/server/start/later-writes.ts' });
-  const store = env.openObjects(url);
+  const store = openDestination(env, config);
   const comparisons: Comparison[] = [];
   try {
     yield* withListTimeout(env, compareHistories(store, survivor, comparisons));
@@ -58,7 +61,7 @@ export function* reportLaterWrites(env: Env, url: string, survivor: Survivor): T
     }
     log.warn(`the backup has later writes, which the forced cluster lacks; to get them back, ${WAY_OUT}`, {
       ...fields,
-      command: `keelutl backup export ${url} backup.db --history ${history}`,
+      command: `keelutl backup export ${config.backupUrl} backup.db --history ${history}`,
     });
   }
 }

@@ -306,7 +306,7 @@ class Start {
     if (backupUrl !== '') {
       const history = readHistory(env.disk, dataDir)?.name ?? null;
       const { appliedIndex } = storage.backend;
-      yield* reportLaterWrites(env, backupUrl, { clusterId: metadata.clusterId, history, appliedIndex, entries });
+      yield* reportLaterWrites(env, this.#config, { clusterId: metadata.clusterId, history, appliedIndex, entries });
     }
     setNote(env.disk, dataDir, 'forcing', '');
     yield* forceNewCluster(env, this.#config, storage);

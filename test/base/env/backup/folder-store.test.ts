@@ -30,7 +30,7 @@ const POSIX = skipFor(
 function open(limitMs?: number) {
   const base = mkdtempSync(join(tmpdir(), 'keel-folder-'));
   const dir = join(base, 'backup');
-  const store = new FolderStore(dir, limitMs);
+  const store = new FolderStore(dir, { limitMs });
   onTestFinished(() => {
     store.close();
     rmSync(base, { recursive: true, force: true });

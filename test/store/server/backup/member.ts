@@ -1,4 +1,5 @@
 /** The parts of a member that the backup is given: the leader of three members, which has applied ten entries. */
+import { wait } from '../../../../src/base/util/time/task.js';
 import type { Entry } from '../../../../src/base/wire/index.js';
 import type { Refused } from '../../../../src/store/server/api.js';
 import type { Status } from '../../../../src/store/server/backup/peers.js';
@@ -35,6 +36,8 @@ export class Member extends Machine {
     },
   };
   readonly mvcc = { currentRev: 110 };
+  /** No peer has another state. */
+  readonly divergence = { isDisputed: () => wait<boolean>((done) => done(null, false)) };
   openPins = 0;
   /** Its pins have no rows. */
   readonly backend = {

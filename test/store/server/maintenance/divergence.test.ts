@@ -440,6 +440,35 @@ describe('a member in quarantine', () => {
   });
 });
 
+describe('a leader that has diverged, and does not know it yet', () => {
+  test.each([
+    ['all members run', false],
+    ['no majority can judge it', true],
+  ])('writes no snapshot to the backup while %s', (_, isOneDown) => {
+    const harness = new DiskHarness({ seed: 16, config: { backupUrl: 'file:///backup', onDiskDamage: 'stop' } });
+    harness.start();
+    harness.load(1000);
+    const leader = harness.leader as SimNode;
+    if (isOneDown) harness.follower().crash('process');
+    const requestSnapshot = (): string => {
+      const outcomes: string[] = [];
+      const done = { ok: () => outcomes.push('written'), fail: () => outcomes.push('failed') };
+      leader.enter((member) => member.backupNow(AS_ROOT, done));
+      harness.until(30_000, 'the request ends', () => outcomes.length > 0);
+      return outcomes[0]!;
+    };
+    expect(requestSnapshot()).toBe('written');
+
+    skew(leader);
+    harness.put(leader);
+    harness.cluster.run(100);
+    expect(requestSnapshot()).toBe('failed');
+    const wrongRevision = leader.member!.revision;
+    const snapshots = [...harness.cluster.objects.objects.keys()].filter((name) => name.endsWith('.snap'));
+    expect(snapshots.filter((name) => name.match(/\d{16}-(\d+)/)![1] === String(wrongRevision))).toEqual([]);
+  });
+});
+
 describe('the scenario of divergence among other faults', () => {
   test.each([1, 2, 3, 4, 5, 6, 7, 8])('passes with seed %i', (seed) => {
     expect(divergenceScenario(seed)).toBeNull();

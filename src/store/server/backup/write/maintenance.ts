@@ -22,6 +22,7 @@ import type { ReadAccess } from './read-access.js';
 import type { Report } from './report.js';
 import { KEYS_UNKNOWN } from './report.js';
 import { deleteBefore } from './retention.js';
+import type { SnapshotParts } from './snapshot-upload.js';
 import { writeSnapshot } from './snapshot-upload.js';
 import type { Tail } from './tail.js';
 import type { Watermark } from './watermark.js';
@@ -41,6 +42,7 @@ export interface MaintenanceParts {
   readonly readAccess: ReadAccess;
   readonly watermark: Watermark;
   readonly heartbeat: Heartbeat;
+  readonly divergence: SnapshotParts['divergence'];
   readonly snapshotDoubt: { readonly upTo: number };
   /** Called for each snapshot that this member has written and checked. */
   readonly onSnapshot: (snapshot: BackupFile) => void;
@@ -266,7 +268,7 @@ export class FolderMaintenance {
     if (earlier.length === 0 || earlier.some(({ index }) => index > snapshotDoubt.upTo)) return;
     log.warn(
       'a member has diverged, and may have written these earlier snapshots of the backup; ' +
-        'the newest state is right again, but check the keys of an earlier state before you rely on them',
+        'they are right unless they date from a time when the members could not compare their data, as before Keel 0.13.0',
       { files: earlier.slice(-DOUBTED_NAMES_MAX).map(({ name }) => name) },
     );
   }

@@ -70,7 +70,7 @@ export class Report {
     this.#vanishedAt = this.#parts.env.clock.now();
     const text =
       'the history has vanished from the backup, or its newest snapshot has; a new snapshot follows. ' +
-      'Check that the directory is mounted, and that nothing else deletes files there';
+      'Check that all members share the destination, and that nothing else deletes files there';
     this.#warnEvery(MINUTE_MS, text, { history });
   }
 

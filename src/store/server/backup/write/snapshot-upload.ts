@@ -20,16 +20,21 @@ export interface SnapshotParts {
   readonly tail: Tail;
   readonly clocks: Clocks;
   readonly heartbeat: Heartbeat;
+  readonly divergence: { isDisputed(index: number): Task<boolean> };
 }
+
+const DISPUTED =
+  'the data of this member differs from that of another voter, so it writes no snapshot; see "Members disagree" in the troubleshooting page';
 
 /** Writes a snapshot of the store as it is now. @returns the name of its file */
 export function* writeSnapshot(parts: SnapshotParts, history: string, keys: readonly string[]): Task<string> {
-  const { env, backend, tail, clocks, heartbeat } = parts;
+  const { env, backend, tail, clocks, heartbeat, divergence } = parts;
   const { pin, moment } = yield* pinStore(backend, tail);
   const source = exportSnapshot(pin, env.timers);
   try {
     // The store is pinned first, so that the backup of a new cluster begins before its first write.
     if (!clocks.knowsDestination) yield* heartbeat.beat();
+    if (yield* divergence.isDisputed(pin.index)) throw new Error(DISPUTED);
     const name = snapshotName(history, clocks.mark(moment), env.crypto.randomBytes(4).toString('hex'), keys.length > 0);
     yield* uploadSnapshot({ ...parts, recipients: keys }, source, name);
     return name;
