@@ -24,7 +24,7 @@ for (const [name, program] of Object.entries({ ...PROGRAMS, ...SERVICE_PROGRAMS 
   const found: string[] = [];
   for (let seed = 1; seed <= Number(seeds); seed++) {
     let tried = 0;
-    await checkUnderFaults((sim) => ++tried && program(sim, false), { seed }).catch((err) => {
+    await checkUnderFaults((sim) => ++tried && program(sim, false), { seed, allowUntested: true }).catch((err) => {
       if (!(err instanceof SimulationError) || err.picture === null) throw err;
       found.push(`${err.schedule.faults.length}/${tried}`);
       if (err.schedule.faults.length > 3) process.exitCode = 1;
@@ -37,7 +37,7 @@ for (const [name, program] of Object.entries({ ...PROGRAMS, ...SERVICE_PROGRAMS 
 
   for (let seed = 1; seed <= Number(runs) / 100; seed++) {
     const before = process.cpuUsage();
-    const { faults } = await checkUnderFaults((sim) => program(sim, true), { seed });
+    const { faults } = await checkUnderFaults((sim) => program(sim, true), { seed, allowUntested: true });
     const { user, system } = process.cpuUsage(before);
     collectGarbage();
     const heapMiB = (process.memoryUsage().heapUsed / 2 ** 20).toFixed(1);

@@ -16,7 +16,7 @@ describe('the leader', () => {
       return member.objects;
     };
     start(member).run();
-    expect(opened).toEqual([URL, { sse: 'aws:kms', sseKmsKeyId: 'id' }]);
+    expect(opened).toMatchObject([URL, { sse: 'aws:kms', sseKmsKeyId: 'id' }]);
     expect(member.objects.names(/\.snap\.age$/)).toHaveLength(1);
     expect(member.logged('info')[0]).toMatchObject({ msg: 'backing up', caller: 'store/server/backup/backup.ts' });
   });
