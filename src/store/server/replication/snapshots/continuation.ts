@@ -1,5 +1,12 @@
 import type { MvccStore } from '../../../mvcc/index.js';
-import { encodeRevision, isTombstone, mainOf, SCHEDULED_COMPACT, subOf } from '../../../mvcc/index.js';
+import {
+  encodeRevision,
+  FINISHED_COMPACT,
+  isTombstone,
+  mainOf,
+  SCHEDULED_COMPACT,
+  subOf,
+} from '../../../mvcc/index.js';
 import type { StoredBackend } from '../../../storage/backend/index.js';
 import { BackendError, Bucket, rowCrc } from '../../../storage/backend/index.js';
 import type { ChunkRow } from '../../../storage/snapshot/index.js';
@@ -29,7 +36,7 @@ export class Continuation {
 
   /** Takes the snapshot's next row. */
   add({ bucket, key, value, crc }: ChunkRow): void {
-    if (bucket === Bucket.meta && key.equals(SCHEDULED_COMPACT))
+    if (bucket === Bucket.meta && (key.equals(SCHEDULED_COMPACT) || key.equals(FINISHED_COMPACT)))
       this.#revision = Math.max(this.#revision, mainOf(value));
     if (bucket !== Bucket.key) return;
     const main = mainOf(key);
