@@ -52,7 +52,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'store/server/backup': [
     'backup index missed-restore',
     'ownership peers',
-    'history snapshot-doubt',
+    'destination history snapshot-doubt',
     'read write',
     'plan',
     'layout',
