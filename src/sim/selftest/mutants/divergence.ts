@@ -32,6 +32,13 @@ export const DIVERGENCE_MUTANTS: readonly Mutant[] = [
     name: 'diverged-snapshot-stays-the-newest',
     breaks: 'the newest state of the backup rests on a snapshot that a diverged member has written',
     settings,
-    edits: [{ file: 'store/server/backup/plan/decide.js', from: '|| isNewestInDoubt(facts, history, folder)', to: '' }],
+    edits: [
+      {
+        file: 'store/server/backup/write/snapshot-upload.js',
+        from: 'yield* divergence.isDisputed(pin.index)',
+        to: 'false',
+      },
+      { file: 'store/server/backup/plan/decide.js', from: '|| isNewestInDoubt(facts, history, folder)', to: '' },
+    ],
   },
 ];
