@@ -1,4 +1,5 @@
 /** Tests of the page's writes that run against Keel and against etcd. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Locator } from 'playwright-core';
 import { expect, test } from 'vitest';
 import type { EditWorld } from './edit-world.js';
@@ -100,6 +101,38 @@ export function editCases(world: EditWorld): void {
     await editor.press('Control+Enter');
     await editor.waitFor({ state: 'detached' });
     expect((await world.client.get('lost')).kvs).toMatchObject([{ value: Buffer.from('mine'), version: 2 }]);
+  });
+
+  test('a new key whose request the browser sends twice counts as created', async () => {
+    const page = await world.open();
+    await world.button('New key').click();
+    await world.dialog.getByLabel('Key').fill('sent-twice');
+    await world.dialog.getByLabel('Value').fill('mine');
+    await world.repeatRequest('request_put');
+    await world.button('Create').click();
+    await page.getByRole('heading', { name: 'sent-twice' }).or(world.dialog.getByRole('alert')).waitFor();
+    expect(await world.dialog.count()).toBe(0);
+  });
+
+  test('a save does not overwrite another value that has got the same revision after a reset', async () => {
+    await world.reset();
+    await world.client.put('reused', 'old');
+    const editor = await edit('reused', 'mine');
+    await world.reset();
+    await world.client.put('reused', 'theirs');
+    await editor.press('Control+Enter');
+    await world.page.getByText('somebody changed this key meanwhile').or(world.button('Edit')).waitFor();
+    expect(await world.value('reused')).toBe('theirs');
+  });
+
+  test('a member behind a slow link is not taken for silent', async () => {
+    const page = await world.open();
+    await page.route('**/v3/**', (route) => sleep(2500).then(() => route.fallback()));
+    await page.reload();
+    const health = page.getByRole('heading', { level: 1 });
+    await health.getByText(/is well|No member responds/).waitFor();
+    expect(await health.textContent()).toContain('is well');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 
   test.for(['held', 'pressed twice'])('Enter that is %s deletes, puts back and creates nothing', async (how) => {

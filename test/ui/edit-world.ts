@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll } from 'vitest';
@@ -8,6 +9,7 @@ import { KEEL_PROGRAM } from '../support/programs/binaries.js';
 import { runKeelctl } from '../support/programs/ctl.js';
 import { LONG_TIMEOUTS } from '../support/servers/cluster/etcdctl.js';
 import { Cluster } from '../support/servers/cluster.js';
+import { untilPasses } from '../support/time/until.js';
 
 /** One member of Keel or etcd, and its page in a laptop's window. It serves the tests of the `describe` in which it is made. */
 export class EditWorld {
@@ -15,6 +17,7 @@ export class EditWorld {
   client!: KeelClient;
   browser!: Browser;
   page!: Page;
+  #cluster!: Cluster;
   #endpoint = '';
   #url = '';
 
@@ -24,6 +27,7 @@ export class EditWorld {
     beforeAll(async () => {
       const cluster = await Cluster.start({ kind, size: 1, flags: ['--bcrypt-cost=4'] });
       stops.push(() => cluster.dispose());
+      this.#cluster = cluster;
       this.#endpoint = `http://${cluster.endpoints[0]}`;
       this.#url = `${this.#endpoint}/ui/`;
       this.client = new KeelClient({ endpoints: [this.#endpoint] });
@@ -108,6 +112,27 @@ export class EditWorld {
       await route.fetch();
       await route.abort();
     });
+  }
+
+  /** Sends the page's next request with this text twice, as a browser does if its connection closes before the response. */
+  async repeatRequest(text: string): Promise<void> {
+    let isDue = true;
+    await this.page.route('**/v3/kv/*', async (route) => {
+      if (isDue && route.request().postData()?.includes(text)) {
+        isDue = false;
+        await route.fetch();
+      }
+      await route.fallback();
+    });
+  }
+
+  /** Starts the member again without its data, so that it gives out its revisions again. */
+  async reset(): Promise<void> {
+    const { name, dataDir } = this.#cluster.first;
+    await this.#cluster.stop(name);
+    rmSync(dataDir, { recursive: true });
+    await this.#cluster.restart(name);
+    await untilPasses(() => this.client.get('up'));
   }
 
   /** Lets the member execute the page's next request with this text, and drops the response. */

@@ -36,7 +36,8 @@ export function prefixCases(world: EditWorld): void {
     await world.button('Delete 42 keys').click();
     await says('Deleted 42 keys');
     expect(await world.keys('app')).toEqual(['app', 'app0']);
-    const command = await world.dialog.getByText(/^keelctl undo \d+$/).textContent();
+    const command = await world.dialog.getByText(/^keelctl undo \d+/).textContent();
+    expect(command).toMatch(/ --endpoints http:\/\/127[\d.]+:\d+$/);
     await world.ctl(...String(command).split(' ').slice(1), '--yes');
     expect(await world.keys('app/')).toEqual(plain);
   });
@@ -72,6 +73,26 @@ export function prefixCases(world: EditWorld): void {
     expect(await world.button(/^Delete \d/).count()).toBe(0);
     await world.button('Count again').click();
     await says(/No key begins with.*Deletions/);
+  });
+
+  test('a delete of a prefix that the browser sends twice is not reported as one that did nothing', async () => {
+    await world.putAll(['twice/a', 'twice/b']);
+    await askToDelete('twice/');
+    await world.repeatRequest('request_delete_range');
+    await world.button('Delete 2 keys').click();
+    expect(await world.dialog.getByRole('alert').textContent()).toMatch(/^These keys are gone.*Deletions/);
+  });
+
+  test('a question about a prefix does not delete other keys that have got the same revisions after a reset', async () => {
+    await world.reset();
+    await world.putAll(['reused/junk-1', 'reused/junk-2']);
+    await askToDelete('reused/');
+    await world.button('Delete 2 keys').waitFor();
+    await world.reset();
+    await world.putAll(['reused/precious-1', 'reused/precious-2']);
+    await world.button('Delete 2 keys').click();
+    await says(/^(Nothing was deleted|Deleted)/);
+    expect(await world.keys('reused/')).toHaveLength(2);
   });
 
   test("the whole store and Keel's own keys cannot be deleted as a prefix", async () => {

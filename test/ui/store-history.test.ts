@@ -112,12 +112,13 @@ describe("the history in the store's page", needs('chromium'), () => {
     await put('bulk/a', 'again');
     await Promise.all(Array.from({ length: 150 }, () => put('noise', '')));
     const commands = () => page.getByText('keelctl undo').allTextContents();
+    const undo = (of: number) => expect.stringMatching(`^keelctl undo ${of} --endpoints http://`);
     const marked = () => page.getByRole('button', { name: 'is back' }).locator('[title]').allTextContents();
     await open('');
     await page.getByRole('searchbox').fill('bulk/');
     await button('Deletions').click();
     await expect.poll(marked).toEqual(['bulk/a']);
-    expect(await commands()).toEqual([`keelctl undo ${revision}`]);
+    expect(await commands()).toEqual([undo(revision)]);
 
     await member.client.delete('bulk/a');
     await put('bulk/b', 'again');
@@ -126,7 +127,7 @@ describe("the history in the store's page", needs('chromium'), () => {
     const second = (await member.client.delete('bulk/', { prefix: true })).header.revision;
     await expect.poll(marked).toEqual([]);
     await button('Last changes').click();
-    await expect.poll(commands).toEqual([`keelctl undo ${second}`]);
+    await expect.poll(commands).toEqual([undo(second)]);
   });
 
   test.each(['changed', 'deleted'])('a write during the question about a %s key is kept', async (key) => {

@@ -82,15 +82,19 @@ export const lastWrite = signal({ key: '', revision: 0 });
 
 /**
  * Writes a key if nobody has written it since.
- * @param seen its last revision that the user saw; 0: there was no such key
+ * @param seen the version that the user saw; null: there was no such key
  * @param value null: delete it
  */
 export async function writeKey(key: Bytes, value: Bytes | null, seen: Entry | null): Promise<WriteResult> {
+  // After a reset or a restore, the same revision can stand for another value.
+  const now = seen && (await getKey(key));
+  if (now && now.modRevision === seen.modRevision && now.value !== seen.value) return { done: false, theirs: now };
   const name = toBase64(key);
+  const lease = seen?.lease ?? '0';
   const operation =
     value === null
       ? { request_delete_range: { key: name } }
-      : { request_put: { key: name, value: toBase64(value), lease: seen?.lease ?? '0' } };
+      : { request_put: { key: name, value: toBase64(value), lease } };
   const answer = await write<TxnAnswer>('kv/txn', {
     compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: String(seen?.modRevision ?? 0) }],
     success: [operation],
@@ -101,5 +105,8 @@ export async function writeKey(key: Bytes, value: Bytes | null, seen: Entry | nu
     return { done: true };
   }
   const kv = answer.responses?.[0]?.response_range?.kvs?.[0];
-  return { done: false, theirs: kv === undefined ? null : entryOf(kv) };
+  const theirs = kv === undefined ? null : entryOf(kv);
+  // The write is there already if its first response was lost. Browsers then send it again by themselves.
+  const isThere = value === null ? theirs === null : theirs?.value === value && theirs.lease === lease;
+  return isThere ? { done: true } : { done: false, theirs };
 }

@@ -2,11 +2,17 @@ import type { Bytes } from './bytes.js';
 import { prefixEnd, toBase64 } from './bytes.js';
 import { read, write } from './call.js';
 import type { KeyRange } from './kv.js';
-import type { Header, TxnAnswer } from './messages.js';
+import type { Header, RangeAnswer, TxnAnswer } from './messages.js';
 import { scan } from './scan.js';
+import { endedWatches } from './watch.js';
 
 /** Keel stores quotas and limits below this prefix. `keelctl undo` would not bring them back. */
 export const RESERVED = '__keel/';
+
+const CHANGED = 'Nothing was deleted: these keys have changed since they were counted.';
+const INTERRUPTED =
+  'Nothing was deleted: the page has not followed the store all the time since it counted these keys.';
+const GONE = 'These keys are gone, perhaps by this request. The list Deletions shows how to take that back.';
 
 /** The keys of a prefix at one revision, about which the user is asked. */
 export interface DeletePlan {
@@ -14,6 +20,7 @@ export interface DeletePlan {
   readonly revision: number;
   readonly keys: number;
   readonly leased: number;
+  readonly endedWatches: number;
 }
 
 export interface Deleted {
@@ -52,6 +59,7 @@ async function count(prefix: Bytes, compare: readonly object[]) {
 }
 
 export async function planDelete(prefix: Bytes, stop: AbortSignal): Promise<DeletePlan> {
+  const before = endedWatches();
   const noLeases = rangesOf(prefix).map((range) => ({ ...range, target: 'LEASE', result: 'EQUAL', lease: '0' }));
   const { keys, revision, holds } = await count(prefix, noLeases);
   let leased = 0;
@@ -61,22 +69,28 @@ export async function planDelete(prefix: Bytes, stop: AbortSignal): Promise<Dele
       leased += entries.filter(({ lease }) => lease !== '0').length;
     }
   }
-  return { prefix, revision, keys, leased };
+  return { prefix, revision, keys, leased, endedWatches: before };
 }
 
 /**
  * Deletes the keys of a plan in one transaction, whose guard fails if a key was added or changed since the plan. No comparison sees a
  * deleted key, so the keys are counted again first. If a key goes between that count and the transaction, the others are deleted.
- * @returns null if the prefix has changed, and nothing was deleted
+ * @throws Error, with a sentence for the user, if this request has deleted nothing
  */
-export async function deletePrefix({ prefix, revision, keys }: DeletePlan): Promise<Deleted | null> {
-  if ((await count(prefix, [])).keys !== keys) return null;
+export async function deletePrefix(plan: DeletePlan): Promise<Deleted> {
+  const { prefix, revision } = plan;
+  const { keys } = await count(prefix, []);
+  if (plan.endedWatches !== endedWatches()) throw new Error(INTERRUPTED);
+  if (keys !== plan.keys) throw new Error(CHANGED);
   const ranges = rangesOf(prefix);
   const { header, responses = [] } = await write<DeleteAnswer>('kv/txn', {
     compare: ranges.map((range) => ({ ...range, target: 'MOD', result: 'LESS', mod_revision: String(revision + 1) })),
     success: ranges.map((range) => ({ request_delete_range: range })),
   });
   const deleted = responses.reduce((sum, one) => sum + Number(one.response_delete_range.deleted ?? 0), 0);
-  // A transaction that deletes nothing has no revision of its own, so its header names somebody else's write.
-  return deleted === 0 ? null : { revision: Number(header.revision), keys: deleted };
+  if (deleted > 0) return { revision: Number(header.revision), keys: deleted };
+  // A browser sends a request again if its connection closes before the response, so the first one may have deleted the keys.
+  const counted = { max_create_revision: revision, keys_only: true, limit: 1 };
+  const left = await Promise.all(ranges.map((range) => read<RangeAnswer>('kv/range', { ...range, ...counted })));
+  throw new Error(left.some(({ kvs = [] }) => kvs.length > 0) ? CHANGED : GONE);
 }

@@ -13,6 +13,13 @@ export interface WatchRequest extends KeyRange {
   readonly filters?: readonly 'NOPUT'[];
 }
 
+let ended = 0;
+
+/** Grows whenever the page loses sight of the store, which may then be reset or restored. */
+export function endedWatches(): number {
+  return ended;
+}
+
 /**
  * Follows one watch. `onChanges` gets whole revisions, and an empty list when the member has accepted the watch.
  * @returns the revision of a compaction that has removed changes which the watch still had to send
@@ -24,14 +31,18 @@ export async function watch(
   end: AbortSignal,
   onChanges: (changes: readonly Change[]) => void,
 ): Promise<number> {
-  for await (const answer of linesOf(await openStream(origin, 'watch', { create_request: request }, end))) {
-    end.throwIfAborted();
-    if (answer.compact_revision !== undefined) return Number(answer.compact_revision);
-    if (answer.canceled) throw new Error(answer.cancel_reason ?? 'The watch was rejected.');
-    const { events = [] } = answer;
-    onChanges(events.map(({ type, kv }) => ({ type: type === 'DELETE' ? 'delete' : 'put', entry: entryOf(kv) })));
+  try {
+    for await (const answer of linesOf(await openStream(origin, 'watch', { create_request: request }, end))) {
+      end.throwIfAborted();
+      if (answer.compact_revision !== undefined) return Number(answer.compact_revision);
+      if (answer.canceled) throw new Error(answer.cancel_reason ?? 'The watch was rejected.');
+      const { events = [] } = answer;
+      onChanges(events.map(({ type, kv }) => ({ type: type === 'DELETE' ? 'delete' : 'put', entry: entryOf(kv) })));
+    }
+    throw new ApiError(0, 'The connection ended.');
+  } finally {
+    ended++;
   }
-  throw new ApiError(0, 'The connection ended.');
 }
 
 export function pause(ms = 1000): Promise<void> {

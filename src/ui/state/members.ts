@@ -75,6 +75,7 @@ export function byName(a: { name: string }, b: { name: string }): number {
 }
 
 const POLL_MS = 1000;
+/** A member is silent if it takes this much longer than the last list of the members did. */
 const ANSWER_MS = 2000;
 /** A poll waits this long for its calls. A later answer counts for the next poll, so a silent member holds up no other. */
 const WAIT_MS = 300;
@@ -87,6 +88,7 @@ export function followMembers(): void {
 let home = { id: '', origin: '' };
 let list: readonly Member[] = [];
 let listing: Promise<void> | null = null;
+let listingMs = 0;
 /** The ids of the members whose status call is in flight. */
 const pending = new Set<string>();
 /** The outcomes of status calls since the last poll ended. */
@@ -137,9 +139,11 @@ async function listMembers(): Promise<void> {
   const leader = members.value.find(({ id }) => id === leaderId.value);
   try {
     const path = 'cluster/member/list';
+    const askedAt = Date.now();
     const answer = await (leader
       ? callMember<MembersResponse>(leader.origin, path, {})
       : read<MembersResponse>(path, {}));
+    listingMs = Date.now() - askedAt;
     if (home.id === '') {
       const origin = currentMember();
       const { header } = await callMember<StatusAnswer>(origin, 'maintenance/status', {});
@@ -160,7 +164,7 @@ async function rowOf({ ID: id, name = '', clientURLs = [], isLearner = false }: 
   const row = { id, name: name || id, url, origin, isLearner };
   if (url === '' && id !== home.id) return { ...row, status: null };
   try {
-    return { ...row, status: statusOf(id, await callMember(origin, 'maintenance/status', {}, ANSWER_MS)) };
+    return { ...row, status: statusOf(id, await callMember(origin, 'maintenance/status', {}, listingMs + ANSWER_MS)) };
   } catch {
     return { ...row, status: null };
   }

@@ -16,7 +16,7 @@ export function DeleteQuestion({ name, onDelete, onEnd }: Props): JSX.Element {
   const { run, isRunning, error } = useJob('write', 'You may not delete this key.');
   const answer = async (): Promise<void> => {
     const result = await onDelete();
-    if (result.done || result.theirs === null) onEnd();
+    if (result.done) onEnd();
     else throw new Error('Nothing was deleted: somebody changed this key meanwhile. Look at it first.');
   };
   return (

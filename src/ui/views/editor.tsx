@@ -47,8 +47,7 @@ export function Editor({ entry, newest, onEnd }: Props): JSX.Element {
       const doubt = `${lease} ${flaw === null ? '' : `The stored value is JSON, and yours is not: ${flaw}`}`.trim();
       if (doubt !== '' && !isSure) return ask({ over, doubt });
       const result = await writeKey(entry.key, value, over);
-      // The value is there already if the response to an earlier save was lost.
-      if (result.done || result.theirs?.value === value) onEnd();
+      if (result.done) onEnd();
       else ask({ over: result.theirs });
     });
   const isOutdated = newest?.modRevision !== seen?.modRevision;

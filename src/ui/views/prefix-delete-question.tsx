@@ -8,6 +8,7 @@ import { Dialog } from './dialog.js';
 import { MAY_NOT_READ, useJob } from './job.js';
 import type { ToolProps } from './tool-parts.js';
 import { keyCount } from './tool-parts.js';
+import { undoCommand } from './undo-command.js';
 
 /** Counts the keys of a prefix, and deletes them after a confirmation. Each count is good for one attempt. */
 export function PrefixDeleteQuestion({ prefix, onEnd }: ToolProps): JSX.Element {
@@ -21,11 +22,6 @@ export function PrefixDeleteQuestion({ prefix, onEnd }: ToolProps): JSX.Element 
     counting.run(async (stop) => setPlan(await planDelete(prefix, stop)));
   };
   useEffect(count, []);
-  const confirmed = async (seen: DeletePlan): Promise<void> => {
-    const result = await deletePrefix(seen);
-    if (result === null) throw new Error('Nothing was deleted: these keys have changed since they were counted.');
-    setDeleted(result);
-  };
   const error = counting.error || deleting.error;
   const isAsking = error === '' && deleted === null && plan?.keys !== 0;
   return (
@@ -33,7 +29,7 @@ export function PrefixDeleteQuestion({ prefix, onEnd }: ToolProps): JSX.Element 
       {deleted !== null ? (
         <p>
           Deleted {keyCount(deleted.keys)}. To take that back before the next compaction, run{' '}
-          <code class="command">keelctl undo {deleted.revision}</code>
+          <code class="command">{undoCommand(deleted.revision)}</code>
         </p>
       ) : plan?.keys === 0 ? (
         <p>
@@ -53,7 +49,7 @@ export function PrefixDeleteQuestion({ prefix, onEnd }: ToolProps): JSX.Element 
             type="button"
             class="main danger"
             disabled={plan === null || deleting.isRunning}
-            onClick={() => plan && deleting.run(() => confirmed(plan))}
+            onClick={() => plan && deleting.run(async () => setDeleted(await deletePrefix(plan)))}
           >
             Delete {plan === null ? 'the keys' : keyCount(plan.keys)}
           </button>

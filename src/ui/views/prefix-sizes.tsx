@@ -91,6 +91,7 @@ function Sizes({ prefix, onEnd, onPick }: ToolProps & { readonly onPick: (name: 
       <p class="faint">
         {usage === null ? job.isRunning && 'Loading' : progress(usage, job.isRunning)}{' '}
         {usage?.isPartial && 'Only the keys that you may read are counted. '}
+        {Boolean(quotas?.byPrefix.size) && 'A quota counts about 50 more bytes for each key, and no old versions. '}
         {quotas?.isComplete === false && 'Only the fullest quotas are shown. '}
         {quotaJob.error}
       </p>

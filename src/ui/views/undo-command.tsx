@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { members } from '../state/members.js';
 import { Revision } from './revision.js';
 
 /** A line of a list that shows the command that takes back a revision. */
@@ -20,12 +21,21 @@ export function withUndoLines<T extends { readonly revision: number }>(
   });
 }
 
+/** A member's URL goes into a shell, so it may have only the characters of a plain address. */
+const PLAIN_URL = /^https?:\/\/([\w.-]+|\[[\da-f:.]+\]):\d+$/i;
+
+/** Names a member, since the same revision of the cluster at keelctl's default endpoint is another change. */
+export function undoCommand(revision: number): string {
+  const url = members.value.find(({ status, url }) => status !== null && PLAIN_URL.test(url))?.url ?? 'URL';
+  return `keelctl undo ${revision} --endpoints ${url.includes('[') ? `'${url}'` : url}`;
+}
+
 export function UndoCommand({ revision, newest }: { readonly revision: number; readonly newest: number }): JSX.Element {
   return (
     <div class="row undo">
       <Revision of={revision} newest={newest} />
       <span>To take back this whole revision, run</span>
-      <code>keelctl undo {revision}</code>
+      <code>{undoCommand(revision)}</code>
     </div>
   );
 }
