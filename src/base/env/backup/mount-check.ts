@@ -68,16 +68,20 @@ export function mountCheck(load: (name: string) => unknown, dir: string, known: 
     return mounts;
   };
 
-  /** Returns the declared mount points at or above the directory, each with the file that declares it. */
+  /** Returns the declared mount points that may hold the directory, each with the file that declares it. */
   const readDeclared = (path: string): [point: string, file: string][] => {
     const entries = tableOf('/etc/fstab').filter(([source, point]) => source !== point);
     const units = attempt(() => fs.readdirSync(UNITS), []).filter((name) => name.endsWith('.mount'));
     const whereOf = (unit: string): string => /^Where\s*=\s*(.*\S)/m.exec(textOf(`${UNITS}/${unit}`))?.[1] ?? '';
+    // A link may lead to the directory from anywhere. Other mounts are not looked into, since they may hang.
+    const others = tableOf('/proc/self/mountinfo').flatMap(([, , , , point = '']) => (holds(point, path) ? [] : point));
+    const mayLeadHere = (point: string): boolean =>
+      holds(point, resolve(dir)) || !others.some((other) => holds(other, point));
     return [
       ...entries.map(([, point = '']) => [point, '/etc/fstab'] as const),
       ...units.map((unit) => [whereOf(unit), `${UNITS}/${unit}`] as const),
     ]
-      .filter(([point]) => point.startsWith('/') && (holds(point, resolve(dir)) || holds(point, path)))
+      .filter(([point]) => point.startsWith('/') && mayLeadHere(point))
       .map(([point, file]) => [realPath(resolve(point)), file]);
   };
 
@@ -101,7 +105,8 @@ export function mountCheck(load: (name: string) => unknown, dir: string, known: 
       declared = null;
       throw missing(`${point} is not mounted; mount it, or remove it from ${file} if it is no longer used`);
     }
-    if (known !== '' && isMissing(known)) {
+    const hasMovedDown = mounts.some(({ point, isOverItself }) => !isOverItself && holds(known, point));
+    if (known !== '' && isMissing(known) && !hasMovedDown) {
       throw missing(
         `${known} is not mounted, and the backup has been there; mount it. To back up without that mount, ` +
           'stop the member, and delete member/backup.mount in its data directory',

@@ -51,6 +51,13 @@ test.for<[string, Machine, string, string]>([
     '/var/mnt/share',
   ],
   [
+    'a link in fstab, and a URL without it',
+    { fstab: 'server:/share /link nfs', links: { '/link': '/mnt/share' } },
+    '/mnt/share/keel',
+    '/mnt/share is missing',
+  ],
+  ['a mount that has moved further down', { mounts: [NFS], known: '/mnt' }, '/mnt/share/keel', '/mnt/share'],
+  [
     'a mount that another one hides',
     { mounts: [NFS, '3 1 0:51 / /mnt'], known: '/mnt/share' },
     '/mnt/share/keel',
