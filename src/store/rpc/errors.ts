@@ -124,6 +124,10 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     code: Code.INVALID_ARGUMENT,
     message: 'keel: the name of a user or role is longer than 32768 bytes',
   },
+  ERR_ROOT_PASSWORD_EMPTY: {
+    code: Code.INVALID_ARGUMENT,
+    message: 'keel: the new password of root is empty, and root could not log in with it; give a password',
+  },
   ERR_AUTH_FAILED: etcd(Code.INVALID_ARGUMENT, 'authentication failed, invalid user ID or password'),
   ERR_NO_PASSWORD_USER: {
     code: Code.UNKNOWN,

@@ -65,6 +65,14 @@ describe('an empty password', () => {
       expect(await caller.login('root', password), JSON.stringify(password)).toContain('authentication failed');
   });
 
+  it('is refused for root, whom it would lock out', async () => {
+    const { caller } = await start();
+    for (const method of [Auth.UserChangePassword, Auth.UserAdd]) {
+      const result = await caller.ask(method as typeof Auth.UserAdd, { name: 'root', password: '' }, 'root');
+      expect(result.ok ? 'accepted' : result.text).toContain('password of root is empty');
+    }
+  });
+
   it('gives a new user no hash, so that an etcd or an earlier release accepts no login either', async () => {
     const { caller } = await start();
     expect((await caller.ask(Auth.UserAdd, { name: 'bob', password: '' }, 'root')).ok).toBe(true);

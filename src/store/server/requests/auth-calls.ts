@@ -11,7 +11,7 @@ import {
   InternalKind,
 } from '../../../base/wire/index.js';
 import type { AuthStore, HashJob, TokenProvider } from '../../auth/index.js';
-import { HashQueue, isKnownType, LoginLimiter, VerifiedPasswords } from '../../auth/index.js';
+import { HashQueue, isKnownType, LoginLimiter, ROOT, VerifiedPasswords } from '../../auth/index.js';
 import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
@@ -74,10 +74,8 @@ export class AuthCalls implements AuthApi {
       const body = AuthUserAddRequest.encode({ ...req, password: '', hashedPassword });
       this.#proposer.propose(InternalKind.AUTH_USER_ADD, body, done, ctx);
     };
-    // etcd hashes an empty password, which then logs in. It is not refused, since some clients have no other way to add a certificate's user.
-    if (req.options?.noPassword === true || req.password === '') return propose('');
-    // Check the permission here as well as at apply, so that nobody without it can make us hash passwords.
-    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
+    if (req.options?.noPassword === true) propose('');
+    else this.#withHash(req, ctx, done, propose);
   }
 
   userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void {
@@ -85,9 +83,23 @@ export class AuthCalls implements AuthApi {
       const body = AuthUserChangePasswordRequest.encode({ ...req, password: '', hashedPassword });
       this.#proposer.propose(InternalKind.AUTH_USER_CHANGE_PASSWORD, body, done, ctx);
     };
-    // As in etcd, an empty password is stored without a hash, and no login succeeds with it.
-    if (req.password === '') return propose('');
-    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
+    this.#withHash(req, ctx, done, propose);
+  }
+
+  /**
+   * An empty password gets no hash, so no login succeeds with it. That is the only way in which some clients can add a certificate's user,
+   * but it could lock root out for good.
+   */
+  #withHash(
+    { name, password }: { readonly name: string; readonly password: string },
+    ctx: CallContext,
+    done: Completion<void>,
+    go: (hash: string) => void,
+  ): void {
+    // Check the permission here as well as at apply, so that nobody without it can make us hash passwords.
+    if (password !== '') this.#gate.asRoot(ctx, done, () => this.#hash(password, ctx, done, go));
+    else if (name === ROOT) done.fail(refusal('ERR_ROOT_PASSWORD_EMPTY'));
+    else go('');
   }
 
   authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void {
