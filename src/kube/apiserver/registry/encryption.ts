@@ -51,6 +51,10 @@ export function aesProvider(provider: 'aesgcm' | 'aescbc', name: string, secret:
   };
 }
 
+const NOT_ENCRYPTED =
+  'it is not encrypted, and the list of providers lacks identity; ' +
+  'add "- identity: {}" to the file of --encryption-provider-config, or else to pki/encryption.yaml in the data directory';
+
 /** Providers of one resource: the first writes, and all read. */
 export class Encryption {
   static readonly NONE = new Encryption([IDENTITY]);
@@ -85,7 +89,7 @@ export class Encryption {
         // A later key may have the same name.
       }
     }
-    if (IDENTITY.wrote(stored)) throw new Error('it is not encrypted, and --encryption-provider-config lacks identity');
+    if (IDENTITY.wrote(stored)) throw new Error(NOT_ENCRYPTED);
     const [, provider, name] = /^k8s:enc:(\w+):\w+:([ -9;-~]*):/.exec(stored.toString('latin1', 0, 256)) ?? [];
     const problem = hasKey ? 'has another secret for it, or the value is damaged' : 'lacks it';
     throw new Error(`it is encrypted with the ${provider} key "${name}", and --encryption-provider-config ${problem}`);

@@ -10,8 +10,8 @@ import type { Proposals } from './proposals.js';
 import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
 
 const ELECTED_BY_OLD_COPY =
-  'An old copy of a data directory has probably helped to elect this member, which lacks acknowledged writes. ' +
-  'Keep that other member\'s data directory, and see "A leader lacks entries of a follower" in the runbook';
+  'Old copies of data directories were probably put back, so each of the two members may have writes that the other lacks. ' +
+  'Keep both data directories, and see "A leader lacks entries of a follower" in the runbook';
 
 export interface PeerInboxParts {
   readonly env: Env;
