@@ -6,7 +6,7 @@ import { IGNORED_ON_ALL_NODES } from '../../../src/kube/node/runtime/ignored-fie
 import { REPO_ROOT } from '../../support/programs/binaries.js';
 
 test("the manual's table has each field that the event FieldsIgnored names even as root", () => {
-  const page = readFileSync(join(REPO_ROOT, 'docs', 'kubernetes', 'differences.md'), 'utf8');
+  const page = readFileSync(join(REPO_ROOT, 'docs', 'reference', 'kubernetes-fields.md'), 'utf8');
   const table = page.split('\n## ').find((section) => section.startsWith('Fields without effect')) ?? '';
   const paths = [
     ...IGNORED_ON_ALL_NODES,
