@@ -45,6 +45,7 @@ export function editCases(world: EditWorld): void {
       await expect.poll(() => isInSight(notice)).toBe(true);
       expect(await isInSight(world.button('Save mine over it'))).toBe(true);
     }
+    await world.page.getByText('live', { exact: true }).waitFor({ state: 'detached' });
     await world.button('Save mine over it').click();
     await expect.poll(() => world.value('raced')).toBe('mine');
   });

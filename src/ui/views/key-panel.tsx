@@ -40,7 +40,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
         <h2>
           <code>{shown(name)}</code>
         </h2>
-        <LiveLabel of={keys} />
+        <LiveLabel of={keys} isOld={Boolean(entry) && entry?.modRevision !== newest?.modRevision} />
         {older && !isEditing && !isDenied && (
           <button type="button" onClick={() => setToPutBack(older)}>
             Put back this version
