@@ -120,8 +120,7 @@ function Question({ label, onYes, onEnd, children }: QuestionProps): JSX.Element
           <button type="submit" class={label === 'Delete' ? 'main danger' : 'main'} disabled={isBusy}>
             {label}
           </button>
-          {/* The Enter that has opened the question must not confirm it. */}
-          <button type="button" autofocus={label !== 'Scale'} onClick={onEnd}>
+          <button type="button" onClick={onEnd}>
             Cancel
           </button>
         </div>

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { diff } from '../api/diff.js';
+import { ignoreSecondClick } from '../views/dialog.js';
 import { DiffLines } from '../views/diff-lines.js';
 import { call, getYaml, KubeError, YAML } from './call.js';
 import type { Edit } from './edit.js';
@@ -66,9 +67,7 @@ function Editor({ path, now }: { readonly path: string; readonly now: Edit }): J
     const after = await getYaml(`${path}?dryRun=All`, put);
     setTrial({ of: now, changes: diff(withoutMetadata(now.before, BOOKKEEPING), withoutMetadata(after, BOOKKEEPING)) });
   };
-  const onApply = ({ detail: clicks }: MouseEvent): void => {
-    // The button may scroll under the pointer during a double click on "Show changes".
-    if (clicks > 1) return;
+  const onApply = (): void => {
     setApplying(true);
     call(path, put).then(() => {
       if (edit.peek() === now) edit.value = null;
@@ -107,7 +106,7 @@ function Editor({ path, now }: { readonly path: string; readonly now: Edit }): J
         </p>
       )}
       {changes !== null && (
-        <div ref={reveal}>
+        <div ref={reveal} onClickCapture={ignoreSecondClick}>
           <Changes lines={changes} />
           <div class="actions">
             <button type="button" class="main" disabled={isApplying || changes.length === 0} onClick={onApply}>
